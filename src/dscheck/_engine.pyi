@@ -950,7 +950,7 @@ class Reader:
 
             process, key, argument, result, invoked, returned, line: 64-bit columns.
             invoke_time, return_time, begin_stamp, commit_stamp, micro_ends, micro_key, micro_value,
-                atom_ends, compound_ends, items: 64-bit columns, empty if unused.
+                extra, atom_ends, compound_ends, items: 64-bit columns, empty if unused.
             outcome, micro_kind, atom_kinds, atom_bytes, compound_kinds: 8-bit columns.
             function: A 16-bit column of indices into `functions`, the list of names.
             final_lines: A 64-bit column of the lines of the operations that are marked as final.
@@ -1530,6 +1530,11 @@ def check_strong_level(
 
     Spend up to `explain` seconds on the proof of a violation.
     """
+
+def find_short_cycle(
+    operations: int, sources: npt.NDArray[np.uint32], targets: npt.NDArray[np.uint32]
+) -> list[int]:
+    """Return the nodes of a cycle in order, or nothing. Only those below `operations` add to its length."""
 
 def replay_timestamps(
     rows: tuple[_Integers, _Bytes, _Integers, _Integers, _Integers, _Integers],

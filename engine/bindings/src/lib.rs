@@ -59,6 +59,7 @@ mod _engine {
             KeepInterrupts, address_space_left, address_space_ran_out, has_room, limit_memory,
             resident_bytes, set_last_resort, set_work_left, work_left,
         },
+        isolation::cycles::find_short_cycle,
         isolation::dependency_graph::Dependencies,
         isolation::levels::{StrongLevelReport, WeakLevelReport, check_strong_level, check_weak_level},
         isolation::timestamps::replay_timestamps,

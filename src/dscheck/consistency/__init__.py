@@ -7,6 +7,7 @@ In reading order:
     reasons               why a level is undecided, with the remedy
     levels, definitions/  the names of the levels, and what they imply
     interpretation/       decides what the operations mean: data type, keys, initial values and results
+    workloads/            recognises the workloads of Jepsen and Maelstrom, and checks their own rules first
     data_types/           what is special about checking each type
     checks                chooses the levels; family_checks calls their checkers:
       linearizability/    operations on objects: one algorithm per data type, or else the general search
@@ -29,6 +30,7 @@ In reading order:
     checked_results       finds out whether it expects the results of updates
     operation_formatting  puts operations and values into words
     subset_sums           which indeterminate updates can make up a final read's total
+    order_graph           finds a cycle among constraints on the order of operations
     groups                GROUP BY for numpy columns
 
 The terms for histories are defined in `dscheck.histories`, and the account in `dscheck.common`. A row is

@@ -7,7 +7,7 @@ linearizability, and for the session guarantees only if that does not hold.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -52,6 +52,7 @@ from dscheck.consistency.levels import (
 )
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.work_limit import WorkLimit
+from dscheck.consistency.workloads.result import WorkloadResult
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.meanings import PUTS_AND_TAKES
@@ -124,6 +125,10 @@ class HistoryChecks:
             ]
         names = [result.level for result in violated]
         return (default,) if default in names else (default, *select_weakest(names))
+
+    def summarise_workload(self, results: Sequence[LevelResult]) -> WorkloadResult | None:
+        """Return the result of a known workload's rule. Only the subclass `WorkloadChecks` has one."""
+        return None
 
     @property
     def _redelivers(self) -> bool:
@@ -213,7 +218,7 @@ class HistoryChecks:
         """
         if not self._abort_reason:
             with suppress(LimitReached), enforce_limits(self._budget.seconds_left):
-                checks = HistoryChecks(other, self._budget)
+                checks = type(self)(other, self._budget)
                 return list(propagate_verdicts(checks.check(), checks.implications))
         return []
 
@@ -254,10 +259,13 @@ class HistoryChecks:
         return results
 
     def _check_or_abort(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
-        """As `check_family`, but return undecided results after Ctrl-C or once a limit is reached."""
+        return self._run_or_abort(names, partial(self.check_family, family, names))
+
+    def _run_or_abort(self, names: Sequence[str], run: Callable[[], list[LevelResult]]) -> list[LevelResult]:
+        """Return the results of these levels, which are undecided after Ctrl-C or once a limit is reached."""
         if not self._abort_reason:
             try:
-                results = self.check_family(family, names)
+                results = run()
                 # The recorder could not write everything, and the missing part may have a violation.
                 if self.history.metadata.is_truncated:
                     results = [undecided_if_holds(result, TRUNCATED_REASON) for result in results]

@@ -30,7 +30,7 @@ from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, mark_untested
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice
-from dscheck.histories.history import History
+from dscheck.histories.history import READ, WRITE, History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ else:
     linearizability = LazyModule("dscheck.consistency.linearizability.check")
 
 _MAX_SEARCHED_FIRST: Final = 100
-"""With so few operations, the search for a sequential order is fast, and gives a minimal witness."""
+"""With so few operations, the search for an order is fast, and gives a minimal witness."""
 
 
 class FamilyChecks:
@@ -119,7 +119,11 @@ class FamilyChecks:
                 # `filled` is the history in which each account that a read omits has the balance 0.
                 if self._datatype == "bank":
                     return bank.check_as_object(history, lambda filled: self._check_object(names[0], filled))
-                return self._refute_by_sessions(names[0], history) or self._check_object(names[0], history)
+                return (
+                    self._refute_by_sessions(names[0], history)
+                    or self._decide_by_isolation(names[0], history)
+                    or self._check_object(names[0], history)
+                )
             case Family.TRANSACTIONS:
                 # A bank has no micro-operations. Its checker interprets the recorded calls by itself.
                 results = isolation.check(
@@ -173,6 +177,23 @@ class FamilyChecks:
             if result.verdict is Verdict.VIOLATED:
                 return [replace(result, level=level)]
         return []
+
+    def _decide_by_isolation(self, level: str, history: History) -> list[LevelResult]:
+        """Decide the linearizability of a multi-register as strict serializability, which is the same.
+
+        That checker orders the writes of each key, whereas the search must order whole transactions.
+        """
+        is_built_in = not is_own(self._interpretation.decisions.specification)
+        if not is_built_in or self._datatype not in ("multi-register", "rw-register"):
+            return []
+        if level != "linearizable" or len(history) <= _MAX_SEARCHED_FIRST:
+            return []
+        if history.micro is None or history.micro.kinds != {READ, WRITE} or not history.ordered_in_time:
+            return []
+        [result] = self._run_checker(Family.TRANSACTIONS, history, ["strict-serializable"])
+        if result.verdict is Verdict.UNDECIDED and not result.interrupted:
+            return []
+        return [replace(result, level=level)]
 
     def _check_object(self, level: str, history: History) -> list[LevelResult]:
         return linearizability.check_interpreted(

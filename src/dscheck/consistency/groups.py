@@ -24,6 +24,17 @@ def number_groups(*columns: _Numbers) -> _Numbers:
     return numbers
 
 
+def list_groups(column: _Numbers) -> list[_Numbers]:
+    """Return the rows of each distinct value, in ascending order.
+
+    >>> [rows.tolist() for rows in list_groups(np.array([7, 3, 7]))]
+    [[1], [0, 2]]
+    """
+    rows = np.argsort(column, kind="stable")
+    ordered = column[rows]
+    return np.split(rows, np.flatnonzero(ordered[1:] != ordered[:-1]) + 1) if len(rows) else []
+
+
 def reduce_groups(extreme: np.ufunc, values: _Numbers, groups: _Numbers, *, at: _Numbers) -> _Numbers:
     """Return the `np.minimum` or `np.maximum` of the values of each group in `at`.
 

@@ -21,6 +21,7 @@ from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
 from dscheck.consistency.definitions import (
     databases,
     delivery_levels,
@@ -51,6 +52,8 @@ class Family(Enum):
 
 DURABLE: Final = "durable"
 """The final reads show every acknowledged write. `durability` checks it, also beside any other level."""
+RULE_PREFIX: Final = "jepsen-"
+"""With a workload's name, it names a rule that is no other level."""
 ALIASES: Final = {
     "lin": "linearizable",
     "linearizability": "linearizable",
@@ -128,6 +131,9 @@ def resolve(name: str) -> tuple[str, Family]:
         return plain, Family.TRANSACTIONS
     if session_levels.is_supported(plain):
         return session_levels.canonicalize(plain), Family.SESSIONS
+    if plain.startswith(RULE_PREFIX):
+        option = format_option("workload", plain.removeprefix(RULE_PREFIX))
+        raise DscheckError(f"{name} is the rule of a workload: request it with {option}")
     all_names = [level for family_names in NAMES.values() for level in family_names]
     similar = spelling.similar_names(plain, [*all_names, *ALIASES, *databases.list_names()])
     advice = spelling.suggest(plain, similar, "dscheck verify --levels")

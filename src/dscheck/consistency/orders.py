@@ -62,7 +62,8 @@ def find_order(history: History, results: Sequence[LevelResult], limits: Limits)
             subject, rows = _search(subject, budget)
         elif history.micro is not None:
             subject = Subject(convert_to_operations(history), MultiRegister(history.metadata.initial), level)
-            rows = isolation.find_serial_order(history, level, budget.remaining())
+            isolation_level = "strict-serializable" if level == "linearizable" else level
+            rows = isolation.find_serial_order(history, isolation_level, budget.remaining())
         if subject is None or rows is None:
             return None
         if np.isin(np.flatnonzero(subject.history.outcome == OK), rows).all():

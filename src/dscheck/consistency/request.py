@@ -8,7 +8,9 @@ from typing import Annotated, Any
 
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
+from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import list_import_warnings
+from dscheck.common.option_names import format_option
 from dscheck.common.options import Option
 from dscheck.common.packages import expand_dotted_name
 from dscheck.common.shared_options import (
@@ -34,6 +36,16 @@ class Request:
         Sequence[str],
         CONSISTENCY.adapt(default_text="the usual levels of the data type"),
     ] = ()
+    workload: Annotated[
+        str | None,
+        Option(
+            "Checks",
+            "text",
+            "A workload of Jepsen or Maelstrom, such as bank or set-full. Only the rule of its own checker "
+            "is then checked, and any level that you request.",
+            metavar="NAME",
+        ),
+    ] = None
     initial: Annotated[
         Any,
         Option(
@@ -59,6 +71,9 @@ class Request:
 
     def __post_init__(self) -> None:
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        if self.workload is not None and self.model is not None:
+            options = f"{format_option('workload')} or {format_option('model')}"
+            raise DscheckError(f"a workload has its own data type: use either {options}")
         if isinstance(self.model, str):
             object.__setattr__(self, "model", expand_dotted_name(self.model))
 

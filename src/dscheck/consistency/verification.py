@@ -24,6 +24,7 @@ from dscheck.common.resources import default_memory_to_check
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.doubts.vacuity import build_account, doubt_untested_levels
 from dscheck.consistency.findings import report_finding, report_node_failures
 from dscheck.consistency.interpretation.passes import Decisions
@@ -33,7 +34,7 @@ from dscheck.consistency.level_result import (
     merge_accounts,
     undecided_if_holds,
 )
-from dscheck.consistency.levels import MEASURING_LEVELS, list_implied, resolve
+from dscheck.consistency.levels import MEASURING_LEVELS, RULE_PREFIX, list_implied, resolve
 from dscheck.consistency.reasons import Remedy, choose_remedy, reword
 from dscheck.consistency.reports import level_table
 from dscheck.consistency.reports.anomaly_groups import (
@@ -45,6 +46,7 @@ from dscheck.consistency.reports.anomaly_groups import (
 from dscheck.consistency.reports.evidence import describe_nearby_events, format_all_anomalies, format_evidence
 from dscheck.consistency.reports.next_steps import format_remedy, list_next_steps
 from dscheck.consistency.sessions.registers.staleness import format_measures
+from dscheck.consistency.workloads.result import WorkloadResult
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.building import Builder
@@ -106,6 +108,8 @@ class Verification(Outcome):
     """The beginning of `abort_reason`, which names the limit that was reached, or the interruption."""
     account: Account = field(default_factory=Account)
     """The guesses, omissions and counts of the run. By default it is derived from the history."""
+    workload: WorkloadResult | None = None
+    """For a known workload: its `name`, and the `levels`, `verdict` and `counts` of its rule."""
 
     def __post_init__(self) -> None:
         self._add_violations_of_run()
@@ -121,6 +125,8 @@ class Verification(Outcome):
             self._set("strongest_satisfied", ())
         if self.verdict is not Verdict.VIOLATED and not any(one.is_vacuity for one in self.account.untested):
             self._set("account", self.account + Account(untested=doubt_untested_levels(self._requested)))
+        if self.workload is not None:
+            self._set("workload", self.workload.decide(self.level_results))
 
     def _add_violations_of_run(self) -> None:
         """Add what was found during the recording, such as a node that crashed, as violated levels."""
@@ -184,6 +190,14 @@ class Verification(Outcome):
         return [result for result in self.level_results if result.level in self.requested_levels]
 
     @property
+    def _explained_levels(self) -> tuple[str, ...]:
+        """The levels whose violation the report explains: a workload's rule before a stronger level."""
+        workload = self.workload
+        if workload and workload.stronger_level and workload.verdict is Verdict.VIOLATED:
+            return workload.levels
+        return self.requested_levels
+
+    @property
     def _undecided(self) -> list[LevelResult]:
         return [result for result in self._requested if result.verdict is Verdict.UNDECIDED]
 
@@ -228,7 +242,10 @@ class Verification(Outcome):
         return orders.find_order(self.history, self.level_results, limits)
 
     def sentence(self) -> str:
-        return f"{self.history.name} {self._predicate}"
+        workload, subject = self.workload, self.history.name
+        if workload and workload.verdict is Verdict.HOLDS and self.verdict is Verdict.VIOLATED:
+            subject += f" satisfies the rule of the {workload.name} workload, but"
+        return f"{subject} {self._predicate}"
 
     @property
     def _predicate(self) -> str:
@@ -238,19 +255,30 @@ class Verification(Outcome):
         if self.verdict is Verdict.HOLDS and self.requested_levels == (ASSERTIONS,):
             return self.account.qualify("violates no assertion")
         if self.verdict is Verdict.HOLDS:
-            return self.account.qualify(f"is {join_with_and(self.requested_levels)}")
+            verb = "satisfies" if self._has_noun_level else "is"
+            return self.account.qualify(f"{verb} {join_with_and(self.requested_levels)}")
         if self.verdict is Verdict.VIOLATED:
             violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
             violated = ["an assertion" if level == ASSERTIONS else level for level in violated]
             # A later entry of `requested_levels` may have come from `_add_violations_of_run`, and need not be
             # an adjective that fits "is not". And with several levels, "is not A and B" would be ambiguous.
-            verb = "is not" if violated == [self.requested_levels[0]] else "violates"
+            verb = (
+                "is not"
+                if violated == [self.requested_levels[0]] and not self._has_noun_level
+                else "violates"
+            )
             return f"{verb} {join_with_and(violated)}"
         if self._is_blocked_by_account:
             return f"is undecided: {self.account.obstacle}"
         levels = [result.level for result in self._undecided]
         scope = "" if len(levels) == len(self._requested) else f" for {join_with_and(levels)}"
         return f"is undecided{scope}: {shorten_words(self._explain_undecided())}"
+
+    @property
+    def _has_noun_level(self) -> bool:
+        """Whether the verdict is about a workload's rule whose name is no adjective."""
+        first = self.requested_levels[0]
+        return self.workload is not None and (first.startswith(RULE_PREFIX) or first in BANK_LEVELS)
 
     @property
     def _is_blocked_by_account(self) -> bool:
@@ -275,19 +303,20 @@ class Verification(Outcome):
         is_of_levels = len(self.requested_levels) > 1 and any(one.level for one in self.account.untested)
         is_violated = self.verdict is Verdict.VIOLATED
         do_levels_matter = is_violated or self._question or is_of_levels or not self.account.obstacle
-        groups = group_anomalies(self.level_results, self.requested_levels)
+        groups = group_anomalies(self.level_results, self._explained_levels)
         levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
+            Facts(self.workload.list_facts(self.verdict) if self.workload else []),
             self._show_anomalies(groups, verbose=verbose),
             Figure(lambda: "", [Preformatted(levels)]),  # a page draws the levels at its end
             Facts([*self._list_events(groups), *self._list_facts(verbose=verbose), *self._list_next_steps()]),
-            Figure(lambda: page.render_levels(self.level_results)),
+            Figure(lambda: page.render_levels(self.level_results, self.requested_levels)),
         ]
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
 
     def _show_anomalies(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Figure:
-        evidence = select_evidence(groups, self.requested_levels)
-        further = select_further(groups, self.requested_levels)
+        evidence = select_evidence(groups, self._explained_levels)
+        further = select_further(groups, self._explained_levels)
 
         def draw() -> str:
             others = [group for group in groups if group not in evidence and group not in further]
@@ -305,7 +334,7 @@ class Verification(Outcome):
         return list_next_steps(result for result in self._undecided if result.undecided_reason not in doubts)
 
     def _list_events(self, groups: Sequence[AnomalyGroup]) -> list[Fact]:
-        evidence = select_evidence(groups, self.requested_levels)
+        evidence = select_evidence(groups, self._explained_levels)
         if not evidence or self.omitted_operations:
             return []
         text = describe_nearby_events(self.history, evidence[0].operations)
@@ -361,9 +390,9 @@ class Verification(Outcome):
         if verbose or self._needs_level_rows:
             yield from level_table.format_levels(shown, self.requested_levels, known_reason)
         if not verbose and self.verdict is not Verdict.VIOLATED:
+            stated = (*self.requested_levels, *(self.workload.levels if self.workload else ()))
             yield from level_table.summarise_others(
-                [name for name in self.strongest_satisfied if name not in self.requested_levels],
-                self.weakest_violated,
+                [name for name in self.strongest_satisfied if name not in stated], self.weakest_violated
             )
         if verbose and len(shown) > 1:
             yield from level_table.format_extremes(
@@ -397,6 +426,7 @@ class Verification(Outcome):
                 "datatype": self.datatype,
             },
             "asked": list(self.requested_levels),
+            **({"workload": self.workload.to_json()} if self.workload else {}),
             "sentence": self.sentence(),
             "account": self.account.to_json(),
             "strongest_kept": list(self.strongest_satisfied),

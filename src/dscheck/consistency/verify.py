@@ -76,7 +76,9 @@ from dscheck.specifications.specification import Specification
 if TYPE_CHECKING:
     from dscheck.consistency.durability import check as durability
     from dscheck.consistency.out_of_core import verify as out_of_core
+    from dscheck.consistency.workloads import checks as workloads
 else:
+    workloads = LazyModule("dscheck.consistency.workloads.checks")
     out_of_core = LazyModule("dscheck.consistency.out_of_core.verify")
     durability = LazyModule("dscheck.consistency.durability.check")
 
@@ -93,6 +95,7 @@ def verify(
     *,
     model: str | Specification | None = None,
     consistency: Sequence[str] = (),
+    workload: str | None = None,
     initial: Any = None,
     time: float | None = None,
     memory: int | None = None,
@@ -116,7 +119,10 @@ def verify(
         consistency: the levels that determine the verdict. The default for operations on objects is
             linearizability. For transactions every level is checked, and the verdict is about the strongest
             one that the history can decide: strict serializability if it records real time. By default, a
-            violation of any other checked level also counts. A Maelstrom run has the levels of its workload.
+            violation of any other checked level also counts.
+        workload: the name of a workload of Jepsen or Maelstrom. Only the rule of its own checker is then
+            checked, and the levels in `consistency`. By default it is recognised in Jepsen's formats, and
+            its rule is checked before the default levels.
         initial: the value of every key before the history began, in place of the one that the input declares.
             With "unknown", for a log that begins in mid-run, a level holds if it does for some initial value
             of each key.
@@ -268,7 +274,8 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
     try:
         with _enforce_limits(clock, request, is_small=len(history) < _SMALL_HISTORY_OPERATIONS) as budget:
             interpretation = interpret(history, request, all_arguments=all_arguments)
-            checks = HistoryChecks(interpretation, budget)
+            checks_class = workloads.WorkloadChecks if interpretation.decisions.workload else HistoryChecks
+            checks = checks_class(interpretation, budget)
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
@@ -309,6 +316,7 @@ def _build_result(
         ),
         remarks=tuple(filter(None, map(databases.get_remark, decisions.levels))),
         account=account,
+        workload=checks.summarise_workload(results),
     )
 
 

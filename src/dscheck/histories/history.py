@@ -221,6 +221,8 @@ class History:
     """Other interpretations of ambiguous input. A verdict stands only if they agree with it."""
     parse_initial: Callable[[Any, History], History] | None = None
     """For a table: gives a history an initial value, which it reads as it read the results."""
+    extra: Codes | None = None
+    """For Jepsen's formats: a map of further fields, such as Kafka's rebalances, or NIL. None without any."""
 
     def __len__(self) -> int:
         return len(self.process)
@@ -273,6 +275,11 @@ class History:
         """Whether it comes from a table or a user's mapping, where the meaning of the log may be misread."""
         return self.format in ("csv", "json", "xlsx", "parquet", "sqlite", "duckdb", "mapping")
 
+    @property
+    def is_from_jepsen(self) -> bool:
+        """Whether it is in one of Jepsen's formats, or was converted from one."""
+        return self.format.startswith("jepsen") or bool(self.hints.get(FROM_JEPSEN))
+
     def calls(self, *functions: str) -> npt.NDArray[np.bool_]:
         """Return a mask of the rows that call one of these functions."""
         return np.array([name in functions for name in self.functions], np.bool_)[self.function]
@@ -301,6 +308,9 @@ FINDINGS: Final = "findings"
 
 WHOLE_FINAL_READS: Final = "whole_final_reads"
 """The hint behind `Metadata.has_whole_final_reads`."""
+
+FROM_JEPSEN: Final = "from_jepsen"
+"""The hint that a native file was converted from a Jepsen history, whose conventions still apply."""
 
 NOT_VERSIONED: Final = "not read as a versioned-kv"
 """Not a hint, but the start of the warning that says why a table has no `History.versioned`."""

@@ -212,6 +212,14 @@ class Values:
         row = code - COMPOUND
         return self.items[self.offsets[row] : self.offsets[row + 1]]
 
+    def get_kind(self, code: int) -> int | None:
+        """Return LIST, SET or MAP; None for a scalar."""
+        return self.kinds[code - COMPOUND] if COMPOUND <= code < ATOM else None
+
+    def list_items(self, code: int) -> Sequence[int]:
+        """Return the codes of a list's items; none for any other value."""
+        return self.item_codes(code) if self.get_kind(code) == LIST else ()
+
     def select_field(self, codes: Codes, name: str) -> Codes:
         """For each code, return the code of the value that its map has under the key `name`.
 

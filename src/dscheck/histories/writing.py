@@ -89,8 +89,12 @@ def write(
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
     # Only the native format stores the promise. Recorded runs are routinely converted for other checkers,
     # so this loss is reported, but needs no `lossy`.
-    is_promise_kept = _get_promise(history) == _get_promise(reread)
-    return lost if is_promise_kept else [*lost, _DURABILITY]
+    if _get_promise(history) != _get_promise(reread):
+        lost.append(_DURABILITY)
+    # The same goes for these fields, which only Jepsen's formats store.
+    if history.extra is not None and reread.extra is None:
+        lost.append("Jepsen's further fields, such as :rebalance-log or :link")
+    return lost
 
 
 def choose_output_format(path: Path, format: str | None) -> str:

@@ -112,4 +112,4 @@ def test_only_final_marks_make_a_bare_counter_convergent(tmp_path):
 @pytest.mark.parametrize(("seen", "verdict"), [("#{1}", HOLDS), ("#{2}", VIOLATED), ("#{}", UNDECIDED)])
 def test_causal_reverse_allows_stale_reads(tmp_path, seen, verdict):
     run = save(tmp_path, add("[0 1]", "write"), add("[0 2]", "write"), (1, "read", "[0 nil]", f"[0 {seen}]"))
-    assert verify(run).verdict is verdict
+    assert verify(run, workload="causal-reverse").verdict is verdict

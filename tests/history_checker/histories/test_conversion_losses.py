@@ -115,8 +115,9 @@ HISTORY_FEATURES = {
     ),
 }
 OPERATIONS = {"process", "function", "functions", "outcome", "key", "argument", "result", "values", "micro"}
-COMPARED_ELSEWHERE = {*OPERATIONS, "invoked", "returned", "hints", "versioned"}
-"""`test_writing` changes the operations, and `test_key_value_tables` converts stores. The hints are below."""
+COMPARED_ELSEWHERE = {*OPERATIONS, "invoked", "returned", "hints", "versioned", "extra"}
+"""`test_writing` changes the operations, `test_key_value_tables` converts stores, and `test_kafka` Jepsen's
+further fields. The hints are below."""
 ONLY_FOR_MESSAGES = {"line", "name", "format", "files", "file"}
 SPELLING_OF_THE_SOURCE = {"parse_initial"}
 """Not kept: a copy has its own spelling of values, which an initial value for that copy must follow."""

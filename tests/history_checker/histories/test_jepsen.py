@@ -235,7 +235,7 @@ def test_drain_is_expanded_into_dequeues(tmp_path: Path) -> None:
         ("dequeue", None, 4, 8),
         ("enqueue", None, 5, 9),
         ("dequeue", None, 10, 11),
-        ("drain", None, 12, None),
+        ("dequeue", None, 12, None),
     ]
     assert history.events[0].begin == 6
 

@@ -175,12 +175,14 @@ struct Normalized {
 fn normalize(stream: StreamReader, sample: Option<Columns>) -> Result<Normalized, ReadError> {
     let FormatOptions { jepsen, exact, .. } = stream.options;
     let declared = &stream.options.vocabulary.declared;
+    let has_keyed_transactions = stream.recorder.has_keyed_transactions;
     let mut columns = stream.recorder.finish()?;
     let skipped = std::mem::take(&mut columns.skipped);
     if let Some(sample) = sample {
         columns = Columns { warnings: columns.warnings, final_lines: columns.final_lines, ..sample };
     }
-    let paired = jepsen && split_keys(&mut columns, stream.has_key_tuples, declared)?;
+    let paired =
+        has_keyed_transactions || (jepsen && split_keys(&mut columns, stream.has_key_tuples, declared)?);
     let (mut is_set, mut echoed) = (false, Vec::new());
     if !exact {
         echoed = drop_echoes(&mut columns, jepsen, declared);
@@ -223,6 +225,7 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
         ("return_time", columns.return_time),
         ("begin_stamp", columns.begin_stamp),
         ("commit_stamp", columns.commit_stamp),
+        ("extra", columns.extra),
         ("final_lines", columns.final_lines),
         ("micro_ends", columns.micro_ends),
         ("micro_key", columns.micro_key),

@@ -2,9 +2,11 @@
 //!
 //! * `transactions`: extraction of reads and writes from a history;
 //! * `dependency_graph`: dependency cycles, for a known version order;
+//! * `cycles`: a cycle among dependencies that Python has found;
 //! * `levels`: weak levels, and strong levels with an unknown version order;
 //! * `timestamps`: replay in the order of the database's timestamps.
 
+pub mod cycles;
 pub mod dependency_graph;
 pub mod levels;
 pub mod timestamps;

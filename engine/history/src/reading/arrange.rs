@@ -194,6 +194,7 @@ impl Columns {
             &mut self.return_time,
             &mut self.begin_stamp,
             &mut self.commit_stamp,
+            &mut self.extra,
         ];
         i64_columns.into_iter().for_each(|column| permute(column, order));
         permute(&mut self.function, order);

@@ -43,6 +43,8 @@ pub struct Columns {
     /// The database's own timestamps of the transactions; empty if the file has none.
     pub begin_stamp: Vec<i64>,
     pub commit_stamp: Vec<i64>,
+    /// A map of the further fields that Jepsen's checkers use, or NIL; empty if the file has none.
+    pub extra: Vec<i64>,
     /// The lines of the invocations that are marked as final reads.
     pub final_lines: Vec<i64>,
     /// Row i owns the micro-operations `micro_ends[i - 1]..micro_ends[i]`. Empty if there are no

@@ -149,11 +149,16 @@ fn reads_name_keys(columns: &Columns, is_read: &[bool]) -> bool {
 /// The last condition excludes a counter, which has `add` and `read` too. A list with duplicates stays a
 /// list, because a set would hide them.
 pub fn convert_set_reads(columns: &mut Columns) -> bool {
-    let Columns { functions, function, outcome, result, pool, .. } = columns;
+    let Columns { functions, function, argument, outcome, result, pool, .. } = columns;
     let set_functions = ["add", "remove", "read", "contains"];
     let number = |name: &str| functions.iter().position(|known| known == name).map(|at| at as u16);
     let (Some(read), Some(_)) = (number("read"), number("add")) else { return false };
     if functions.iter().any(|name| !set_functions.contains(&name.as_str())) {
+        return false;
+    }
+    // Adds that take nothing and return a record are no set's, and the order of a list may matter for them.
+    let returns_record = |row: usize| function[row] != read && has_kind(pool, result[row], Kind::Map);
+    if (0..function.len()).any(|row| argument[row] == NIL && returns_record(row)) {
         return false;
     }
     let reads = || (0..function.len()).filter(|&row| function[row] == read && outcome[row] == OK);

@@ -19,7 +19,7 @@ use super::columns::{NEVER, OK};
 use super::edn::Edn;
 use super::error::ReadError;
 use super::format_options::{FormatOptions, apply_meaning, error_code};
-use super::operation::parse_micro_ops;
+use super::operation::parse_logged_value;
 use super::pool::{Kind, NIL};
 use super::recorder::{Payload, Phase, RawEvent, Recorder, outcome};
 use super::text::{Syntax, Text};
@@ -176,21 +176,14 @@ fn record_event(
     }
     let name = options.function(parse_keyword(text)?);
     Edn::skip_space(text)?;
-    let value_start = text.at;
     // The outcome of a completion; `None` for an invocation or an unknown type.
     let mut recorded = outcome(kind.as_bytes());
-    // The value of a transaction is a list of micro-operations, such as `[[:r x 1] [:w y 2]]`. Any other
-    // value is parsed again from `value_start`.
-    let mut payload = Payload::Micros;
-    if name != "txn" || text.peek() != Some(b'[') || !parse_micro_ops::<Edn>(text, recorder, options, true)? {
-        text.at = value_start;
-        let pool = &mut recorder.columns.pool;
-        let mut value = if text.peek().is_none() { NIL } else { Edn::value(text, pool, 1)? };
-        // In the etcd tests, a failed cas is a valid result: the register held a different value.
-        if is_etcd && kind == "fail" && name == "cas" && is_pair(pool, value) {
-            (recorded, value) = (Some(OK), pool.boolean(false));
-        }
-        payload = Payload::Code(value);
+    let mut payload = parse_logged_value::<Edn>(text, recorder, options, name)?;
+    // In the etcd tests, a failed cas is a valid result: the register held a different value.
+    let pool = &mut recorder.columns.pool;
+    let is_failed_cas = is_etcd && kind == "fail" && name == "cas";
+    if is_failed_cas && matches!(payload, Payload::Code(value) if is_pair(pool, value)) {
+        (recorded, payload) = (Some(OK), Payload::Code(pool.boolean(false)));
     }
     // Whatever follows the value is the error.
     let error = text.part(text.at, text.bytes.len());
@@ -207,6 +200,7 @@ fn record_event(
         time: None,
         index: None,
         stamps: (NEVER, NEVER),
+        extra: NIL,
     };
     if let Some(meaning) = options.vocabulary.meaning(kind, error) {
         recorded = Some(apply_meaning(recorder, options, &mut event, meaning, recorded));

@@ -10,6 +10,7 @@
     records         extracts the sent and the polled records
     messages        groups them by partition and value
     consumers       follows the positions of consumers and their groups
+    jepsen_clients  what the clients of Jepsen and Maelstrom do about their positions
     indexed_log     indexes the records
     log_losses      reports lost records; skipped finds those that a consumer passed
     unread          explains the other records that no poll returned

@@ -18,14 +18,15 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
-from itertools import pairwise
+from itertools import groupby, pairwise
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 import numpy as np
 
+from dscheck.consistency.deliveries import jepsen_clients
 from dscheck.consistency.deliveries.records import (
     LogRecord,
-    date_assignments,
     mark_polls,
     name_partition,
     parse_offsets,
@@ -51,11 +52,10 @@ class Run(NamedTuple):
 class Consumers:
     def __init__(self, history: History, polled: Sequence[LogRecord]) -> None:
         self._history, self._polled, self.is_poll = history, polled, mark_polls(history)
-        # Maelstrom's client keeps its position in a partition that it already had. So there, an assign resets
-        # only the partitions that it adds, and `_kept_since` maps (row of a poll, partition) to that assign.
-        self._kept_since = date_assignments(history) if history.metadata.is_maelstrom_run else {}
+        keeps_positions = jepsen_clients.mark_keeping_assigns(history)
+        self._assignments = jepsen_clients.find_assignments(history, keeps_positions, self.is_poll)
         is_timed_out = history.outcome == INFO
-        restarts = history.calls("seek", *RESTARTS, *(() if self._kept_since else ("assign",)))
+        restarts = history.calls("seek", "assign", *RESTARTS) & ~keeps_positions
         restarts &= history.outcome != FAIL
         self.is_late = is_timed_out & (restarts | self.is_poll)
         """A mask of the calls that may move their consumer at any later time."""
@@ -70,7 +70,8 @@ class Consumers:
         is_failed_poll = self.is_poll & (history.outcome == FAIL)
         self._resets = restarts | is_timed_out | is_failed_poll | self._is_member
         self._run_starts = self._find_starts(self._resets | self.mark_after(self.is_late))
-        self.runs = [Run(records, False) for records in self._split(polled, self._run_starts)]
+        runs = jepsen_clients.split_at_rebalances(history, self._split(polled, self._run_starts))
+        self.runs = [Run(records, False) for records in runs]
         self._excuses: dict[tuple[str, int], tuple[Codes, Codes]] = {}
 
     @cached_property
@@ -123,6 +124,9 @@ class Consumers:
         """Return how often the process of a row had sought in this very partition."""
         return bisect_left(self._seeks.get((int(self._history.process[row]), key), ()), row)
 
+    def _get_assign(self, row: int, key: str) -> int:
+        return self._assignments.get(row, jepsen_clients.UNASSIGNED).get_start(key)
+
     def mark_seeks(self, key: str) -> Rows:
         """Return a mask of the seeks that may have set a position in this partition."""
         is_seek: Rows = self._history.calls("seek") & (self._history.outcome != FAIL)
@@ -159,13 +163,11 @@ class Consumers:
         return self.find_latest(rows) >= 0
 
     def _split(self, polled: Iterable[LogRecord], starts: Codes) -> list[list[LogRecord]]:
-        runs = defaultdict[tuple[int, str, int | None], list[LogRecord]](list)
-        by_row, kept_since, has_seeks = starts.tolist(), self._kept_since, bool(self._seeks)
-        for poll in polled:
-            since = kept_since.get((poll.row, poll.key)) if kept_since else None
-            if has_seeks:  # Maelstrom's client never seeks
-                since = self._count_seeks(poll.row, poll.key)
-            runs[by_row[poll.row], poll.key, since].append(poll)
+        runs, by_row = defaultdict[tuple[int, str, int, int], list[LogRecord]](list), starts.tolist()
+        for (row, key), records in groupby(polled, attrgetter("row", "key")):
+            assign = self._get_assign(row, key)
+            seeks = self._count_seeks(row, key) if self._seeks else 0
+            runs[by_row[row], key, assign, seeks] += records
         return list(runs.values())
 
     @cached_property
@@ -199,7 +201,8 @@ class Consumers:
         end = max(self._ends.get((run.is_shared, start, key), -1) for key in (last.key, ""))
         if end <= last.row or self._count_seeks(end, last.key) != self._count_seeks(last.row, last.key):
             return None
-        return end
+        assigns = {self._get_assign(row, last.key) for row in (last.row, end)}
+        return end if len(assigns) == 1 else None
 
     def find_excuse(self, send: LogRecord, poll: LogRecord) -> int | None:
         """Return the row of a call that may have moved a group past the record of `send`, before `poll`.

@@ -14,9 +14,8 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.consumers import Consumers, find_jumps
-from dscheck.consistency.deliveries.messages import Message, collect_unreceived, group_by_message, identify
+from dscheck.consistency.deliveries.messages import Message, collect_unreceived, group_by_message
 from dscheck.consistency.deliveries.records import LogRecord, extract_records, get_offset, get_place
 from dscheck.consistency.level_result import Edge
 from dscheck.consistency.operation_formatting import format_transaction, format_value
@@ -88,10 +87,13 @@ class IndexedLog:
 
         The poll of any other message may show a duplicate, and so does not prove that a send took effect.
         """
-        polled = [poll for poll in self.polled if len(self.messages[identify(poll)].sends) == 1]
-        # Latest first, so that the earliest poll of each send stays in the map.
-        polled.sort(key=lambda poll: -self.history.returned[poll.row])
-        return {edge.before: edge.after for edge in transactions.list_write_reads(self.senders, polled)}
+        returned, first_polls = self.history.returned.tolist(), {}
+        for message in self.messages.values():
+            if len(message.sends) == 1:
+                (send,) = message.sends
+                if polls := [poll for poll in reversed(message.polls) if poll.row != send.row]:
+                    first_polls[send] = min(polls, key=lambda poll: returned[poll.row])
+        return first_polls
 
     @cached_property
     def indeterminate_batches(self) -> dict[int, list[LogRecord]]:

@@ -6,15 +6,17 @@ If two transactions each polled a record that the other sent, each must have com
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import compress
 
 import numpy as np
 
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
-from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.deliveries.records import LogRecord, get_place
 from dscheck.consistency.level_result import Edge
 from dscheck.consistency.operation_formatting import format_transaction
+from dscheck.consistency.order_graph import OrderGraph
 
 
 def find_circular_flow(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) -> Iterator[Occurrence]:
@@ -27,12 +29,28 @@ def find_circular_flow(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) 
     # operation that both sends and polls gives no such order: two of them can each send, and then each
     # poll the other's record. So the edges that start at such an operation are left out.
     is_atomic = is_transaction | ~np.isin(np.arange(len(history)), [poll.row for poll in log.polled])
-    edges = [
-        edge for edge in transactions.list_write_reads(senders, log.polled) if is_atomic[edge.before.row]
-    ]
-    yield from report_cycle(log, "G1c", transactions.find_cycle(edges, "wr"))
-    # A chain of such dependencies is also impossible if its last operation ended before its first began.
-    if history.ordered_in_time and (path := transactions.find_path_against_real_time(history, edges)):
+    writers = np.array([send.row for send in senders.values()], np.int64)
+    readers = np.array([poll.row for poll in senders], np.int64)
+    is_edge = is_atomic[writers] & (writers != readers)
+
+    def list_dependencies(cycle: list[int]) -> list[transactions.Dependency]:
+        """Return the dependencies among the operations of a cycle."""
+        is_inside = is_edge & np.isin(writers, cycle) & np.isin(readers, cycle)
+        return transactions.list_write_reads(senders, sorted(compress(senders, is_inside), key=get_place))
+
+    graph = OrderGraph(history)
+    graph.add_edges(writers[is_edge], readers[is_edge])
+    if cycle := graph.find_cycle():
+        yield from report_cycle(log, "G1c", transactions.find_cycle(list_dependencies(cycle), "wr"))
+    if not history.ordered_in_time:
+        return
+    # A chain of such dependencies is also impossible if its last operation ended before its first began. A
+    # single dependency against real time is reported elsewhere, as a record that was never sent.
+    is_edge &= history.invoked[writers] < history.returned[readers]
+    graph = OrderGraph(history)
+    graph.add_edges(writers[is_edge], readers[is_edge])
+    graph.add_real_time()
+    if path := transactions.find_path_against_real_time(history, list_dependencies(graph.find_cycle())):
         first, last = path[0].before, path[-1].after
         sentence = f"{log.format_client(last)} completed before {log.format_client(first)} was invoked"
         yield from report_cycle(log, "G1c-realtime", path, Edge(last.row, first.row, "real-time", sentence))

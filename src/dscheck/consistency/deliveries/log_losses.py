@@ -10,16 +10,18 @@ reads lack it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 import numpy as np
 
 from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
+from dscheck.consistency.deliveries.jepsen_clients import find_final_polls
 from dscheck.consistency.deliveries.messages import collect_unreceived, group_by_message, identify
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.consistency.deliveries.skipped import Skip
+from dscheck.consistency.deliveries.unread import list_unread
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.histories.history import OK
 
@@ -27,7 +29,24 @@ from dscheck.histories.history import OK
 def find_missing(log: IndexedLog, skips: Iterable[Skip], final: MissingRecords) -> list[Occurrence]:
     """Find the acknowledged records that consumers passed or all final reads lack, and torn writes."""
     lost = {skip.send: report_skip(log, skip) for skip in skips if skip.excuse is None}
-    return [*_add_missing_at_end(log, lost, final), *_find_torn_writes(log)]
+    return [*_add_missing_at_end(log, lost, final), *_find_torn_writes(log), *_find_unseen(log, lost)]
+
+
+def _find_unseen(log: IndexedLog, lost: Container[LogRecord]) -> Iterator[Occurrence]:
+    """Find the other acknowledged records that even Jepsen's final polls did not return."""
+    history, final_polls = log.history, find_final_polls(log.history, log.consumers.is_poll)
+    if not final_polls:
+        return
+    for send in list_unread(log, history.outcome == OK):
+        if send.key not in final_polls or send in lost:
+            continue
+        assign, poll = final_polls[send.key]
+        if history.returned[send.row] < history.invoked[assign]:
+            sentence = (
+                f"{log.format_send(send)}, but no poll returned it, not even the final ones of "
+                f"{format_transaction(history, poll)}, which began at the first offset"
+            )
+            yield Occurrence("unseen", sentence, (send, send._replace(row=assign), send._replace(row=poll)))
 
 
 def find_unpolled_below_furthest(log: IndexedLog, final: MissingRecords) -> list[Occurrence]:
@@ -86,8 +105,10 @@ def _find_torn_writes(log: IndexedLog) -> Iterator[Occurrence]:
     """
     history, is_transaction = log.history, log.history.calls("txn")
     batches = [sends for row, sends in log.observed_batches.items() if is_transaction[row]]
-    polled = {identify(record) for record in log.polled} if batches else set()
+    polled = {identify(send) for sends in batches for send in sends if log.messages[identify(send)].polls}
     keys = {record.key for sends in batches for record in sends if identify(record) not in polled}
+    if not keys:
+        return
     partitions = {
         key: transactions.PartitionCoverage(
             history,

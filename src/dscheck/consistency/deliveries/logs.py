@@ -39,6 +39,7 @@ from dscheck.histories.values import NIL
 
 _INFORMAL_NAMES: Final = {
     "lost-write": "lost message",
+    "unseen": "message that was never delivered",
     "duplicate": "duplicated message",
     "torn-write": "partially committed transaction",
     "G0": "write cycle",
@@ -241,7 +242,9 @@ class LogChecker:
                     "the records with no known sender may come from an unfinished transaction whose steps "
                     "were not recorded"
                 )
-            elif case.name in ("lost-write", "torn-write", "poll-skip") and self._may_be_compacted(case):
+            elif case.name in ("lost-write", "unseen", "torn-write", "poll-skip") and self._may_be_compacted(
+                case
+            ):
                 inconclusive = inconclusive or Reason(
                     f"{case.sentence}; a call of compact may have removed the record", Remedy.NONE
                 )

@@ -206,7 +206,7 @@ class _LossFinder:
         """The takes that timed out, and may each have got a message that the drain therefore missed."""
         timeouts = self._timeouts
         has_waited = (self._is_drained | self._mark_whole(timeouts)) & ~self._calls.is_final[timeouts]
-        excuses: Codes = timeouts if self._windows is None else timeouts[~has_waited]
+        excuses: Codes = timeouts if self._windows is None and not self._is_drained else timeouts[~has_waited]
         return excuses
 
     @cached_property
@@ -341,6 +341,11 @@ class _LossFinder:
             details.append(
                 f"It is one of {missing:,} missing messages, and dequeues that timed out can have taken only "
                 f"{excuses:,} of them."
+            )
+        elif self._is_drained and (timeouts := int(self._count_by_group(self._timeouts)[group])):
+            details.append(
+                f"{plural(timeouts, 'dequeue')} timed out. Linearizability allows that each removed a "
+                "message, but a total-queue must deliver that message again."
             )
         return calls.build_finding("lost", "lost message", sentence, [message, *rows], count, details)
 

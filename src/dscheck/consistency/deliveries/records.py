@@ -87,29 +87,6 @@ def mark_log_operations(history: History) -> npt.NDArray[np.bool_]:
     return used
 
 
-def date_assignments(history: History) -> dict[tuple[int, str], int]:
-    """Map each (row of a poll, partition) to the row of the assign that gave the consumer that partition.
-
-    `assign` sets the partitions that a process polls. Maelstrom's client keeps its position in a partition
-    that the next assign includes again, so such a repeated assign does not count:
-
-        row 0   assign([a])
-        row 1   assign([a, b])
-        row 2   poll()           gives (2, a): 0 and (2, b): 1
-    """
-    # For each process, `assigned` maps its current partitions to the rows that assigned them.
-    assigned, since = dict[int, dict[str, int]](), dict[tuple[int, str], int]()
-    is_assign = history.calls("assign")
-    for row in np.flatnonzero((is_assign | history.calls("poll")) & (history.outcome == OK)).tolist():
-        process = int(history.process[row])
-        current = assigned.get(process, {})
-        if not is_assign[row]:
-            since |= {(row, key): first for key, first in current.items()}
-        elif isinstance(keys := history.values.value(int(history.argument[row])), tuple):
-            assigned[process] = {key: current.get(key, row) for key in map(str, keys)}
-    return since
-
-
 def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]:
     """Return the sent and the polled records, each in invocation order.
 
@@ -135,6 +112,7 @@ class _Parser:
         self._values = values
         self._decode = cache(values.value)
         self._name_partition = cache(partial(name_partition, values))
+        self._parse_record = cache(partial(_parse_record, values))  # most records are polled many times
         self._row = self._position = 0
         """Those of the next record."""
 
@@ -207,27 +185,18 @@ class _Parser:
     def _add_polled(self, key: int, pairs: Sequence[int] | None, result: int) -> None:
         if pairs is None:
             raise self._refuse_poll(result)
-        for pair in pairs:
-            if (record := self._parse_record(pair)) is None:
+        row, name = self._row, self._name_partition(key)
+        for position, record in enumerate(map(self._parse_record, pairs), self._position):
+            if record is None:
                 raise self._refuse_poll(result)
             offset, value = record
-            self.polled.append(LogRecord(self._row, self._name_partition(key), offset, value, self._position))
-            self._position += 1
+            self.polled.append(LogRecord(row, name, offset, value, position))
+        self._position += len(pairs)
 
     def _refuse_poll(self, result: int) -> _MalformedStepError:
         expected = "poll must return a list of [offset, value], or a map of such lists by partition"
         fix = _RESHAPE_FIX if COMPOUND <= result < ATOM else _SINGLE_RECORD_FIX
         return _MalformedStepError(f"{expected}, not {format_literal(self._values.value(result))}", fix)
-
-    def _parse_record(self, code: int) -> tuple[int | None, int] | None:
-        """Return the offset, which may be None, and the value's code; None unless it is [offset, value]."""
-        pair = self._list_items(code)
-        if pair is None or len(pair) != 2:
-            return None
-        if NIL < pair[0] < COMPOUND:
-            return pair[0], pair[1]
-        offset = self._values.value(pair[0])
-        return (offset, pair[1]) if offset is None or is_number(offset) else None
 
     def is_poll(self, step: Sequence[int]) -> bool:
         return bool(self._decode(step[0]) == "poll")
@@ -250,6 +219,17 @@ class _Parser:
         if COMPOUND <= code < ATOM and values.kinds[index] == kind:
             return values.items[values.offsets[index] : values.offsets[index + 1]]
         return None
+
+
+def _parse_record(values: Values, code: int) -> tuple[int | None, int] | None:
+    """Return the offset, which may be None, and the value's code; None unless it is [offset, value]."""
+    pair = values.list_items(code)
+    if len(pair) != 2:
+        return None
+    if NIL < pair[0] < COMPOUND:
+        return pair[0], pair[1]
+    offset = values.value(pair[0])
+    return (offset, pair[1]) if offset is None or is_number(offset) else None
 
 
 def name_partition(values: Values, key: int) -> str:

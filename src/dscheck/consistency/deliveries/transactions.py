@@ -91,7 +91,7 @@ def _find_shortest_path(
 
 
 def find_path_against_real_time(history: History, dependencies: Sequence[Dependency]) -> list[Dependency]:
-    """Return a path of two or more dependencies whose last transaction completed before the first began.
+    """Return a path of dependencies whose last transaction completed before the first began.
 
     Suppose that B polled a record of A, and C polled one of B. If A ran from 5 to 6, B from 1 to 7 and C from
     2 to 3, each dependency is possible alone, but C depends on A although it ended before A began. To find
@@ -102,9 +102,7 @@ def find_path_against_real_time(history: History, dependencies: Sequence[Depende
     """
     incoming = defaultdict[int, dict[int, Dependency]](dict)
     for edge in dependencies:
-        # A single dependency against real time is reported elsewhere, as a record that was never sent.
-        if history.invoked[edge.before.row] < history.returned[edge.after.row]:
-            incoming[edge.after.row][edge.before.row] = edge
+        incoming[edge.after.row][edge.before.row] = edge
     try:
         order = list(TopologicalSorter(incoming).static_order())
     except CycleError:

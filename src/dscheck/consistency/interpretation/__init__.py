@@ -1,12 +1,12 @@
 """The stage between reading and checking: it decides what the operations mean.
 
-`passes` is the entry point. It uses the other modules in this order:
+`passes` is the entry point. It lets `consistency.workloads` translate the calls of a known workload, and
+uses the other modules in this order:
 
     extras              leaves out the parts of watched calls that no data type has
       python_containers translates the methods of dicts, lists and deques
       queue_status      handles `qsize`, `empty` and the operator `in`
     function_names      renames synonyms, such as `tryLock` to `acquire`
-    workloads           chooses the levels of a known workload
     datatypes           detects the data type
     final_reads         validates the marks of final reads
     implicit_keys       finds keys that were recorded as arguments

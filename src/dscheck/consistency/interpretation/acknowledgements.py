@@ -115,14 +115,26 @@ def normalise_results(
         unchecked = [value for value in values if not is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             note, doubt = data_type.explain_unchecked(history, function, rows)
-            repeats = 0 if history.echoed is None else (history.echoed & history.calls(function)).sum()
-            if not note and len(others) <= repeats // 4:
+            if not note and _are_changed_echoes(history, function, others):
                 doubt = doubt or _CHANGED_ECHO
             example = f"results of {function}, such as {format_value(unchecked[0])}"
             warnings.append(f"{example}, are not checked; {note}" if note else f"{example}, are not checked")
             left_out.append(_describe_unchecked(function, len(rows), doubt))
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(warnings)
+
+
+def _are_changed_echoes(history: History, function: str, others: Codes) -> bool:
+    """Whether so many calls repeat their argument that the results of the `others` seem wrong."""
+    if history.echoed is None:
+        return False
+    repeated = history.argument[history.echoed & history.calls(function)]
+    # Jepsen's clients echo by convention, so fewer echoes suffice. But a constant result, such as a count of
+    # rows, equals some arguments by chance.
+    is_constant = len(np.union1d(repeated, history.result[others])) == 1
+    if history.is_from_jepsen and not is_constant:
+        return len(others) <= len(repeated) // 2
+    return len(others) <= len(repeated) // 4
 
 
 def _are_all_one(history: History, acquires: Codes) -> bool:

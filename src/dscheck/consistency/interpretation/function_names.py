@@ -51,7 +51,7 @@ def canonicalise_functions(history: History, model: str | Specification | None) 
         return rename_functions(history, _match_names(used, named))
     if not list_fitting_types(used):
         history = rename_functions(history, _infer_names(history, used) or _infer_queue_names(history, used))
-    if not named and _list_used(history) == {"read", "write"} and _are_writes_adds(history):
+    if not named and _list_used(history) == {"read", "write"} and are_writes_adds(history):
         return rename_functions(history, {"write": "add"})
     return history
 
@@ -106,7 +106,7 @@ def _drop_unlikely(history: History, renamings: dict[str, dict[str, str]]) -> di
     types that fit all names, and "kv" is the key-value store. The first of these cases that applies decides:
 
         types that fit       choice
-        cas-register         Not the set, which `_are_writes_adds` may still find by the values. If kv fits
+        cas-register         Not the set, which `are_writes_adds` may still find by the values. If kv fits
                              too, both mean the same. Then kv is chosen if it renames fewer names, and none
                              becomes `cas`. So `get` and `put` give kv, and `read` and `write` a register.
         append-list          Not kv.
@@ -114,7 +114,7 @@ def _drop_unlikely(history: History, renamings: dict[str, dict[str, str]]) -> di
     """
     unlikely = set()
     if "cas-register" in renamings:
-        unlikely.add("set")  # `_are_writes_adds` looks at the values later
+        unlikely.add("set")  # `are_writes_adds` looks at the values later
         if "kv" in renamings:  # both give these functions the same meaning
             is_kv_closer = _count_renamed(renamings["kv"]) < _count_renamed(renamings["cas-register"])
             unlikely.add("cas-register" if is_kv_closer and "cas" not in renamings["kv"].values() else "kv")
@@ -159,11 +159,8 @@ def _match_undeclared(used: Collection[str], specification: Specification) -> di
     return renaming
 
 
-def _are_writes_adds(history: History) -> bool:
-    """Whether `write` adds to a set: single values are written, and reads return collections of them.
-
-    Jepsen's causal-reverse workload is recorded so.
-    """
+def are_writes_adds(history: History) -> bool:
+    """Whether `write` adds to a set: single values are written, and reads return collections of them."""
     values, written = history.values, history.argument[history.calls("write")]
     results = history.result[history.calls("read") & (history.outcome == OK) & (history.result != NIL)]
     if (

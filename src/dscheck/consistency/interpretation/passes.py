@@ -4,7 +4,7 @@
     lock("a") -> "OK"        acquire() on the key "a" -> None
     unlock("a") -> "OK"      release() on the key "a" -> None
 
-Some passes decide something for the whole history: the names of the functions, the levels and the data type.
+Some passes decide something for the whole history: the workload, the functions' names and the data type.
 The others rewrite keys, initial values and results.
 
 A part of a history could lead to other decisions than the whole. So `Decisions.apply_to` keeps the decisions
@@ -17,14 +17,17 @@ from collections.abc import Callable, Iterable, Mapping
 from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account
+from dscheck.common.errors import DscheckError
+from dscheck.common.lazy import LazyModule
+from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.interpretation import datatypes, final_reads, workloads
+from dscheck.consistency.interpretation import datatypes, final_reads
 from dscheck.consistency.interpretation.acknowledgements import normalise_results, warn_of_untaken_element
 from dscheck.consistency.interpretation.extras import leave_out_extras
 from dscheck.consistency.interpretation.function_names import canonicalise_functions, rename_functions
@@ -47,6 +50,11 @@ from dscheck.specifications.lock import Semaphore
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
 
+if TYPE_CHECKING:
+    from dscheck.consistency.workloads import recognition
+else:
+    recognition = LazyModule("dscheck.consistency.workloads.recognition")
+
 _ANY_INITIAL: Final = (
     "each key may have had any initial value; no call that timed out before the log takes effect in it"
 )
@@ -59,7 +67,7 @@ class Decisions:
     """What holds for a whole history, and so for each of its partitions."""
 
     model: str | Specification | None = None
-    """The data type that the user named."""
+    """The data type that the user or the workload names."""
     initial: Any = None
     """The user's initial value for all keys; UNKNOWN_INITIAL if it may be any; None if none was given."""
     all_arguments: bool = False
@@ -69,7 +77,8 @@ class Decisions:
     names: Mapping[str, str] | None = None
     """The data type's name for each recorded function; None until it is decided."""
     levels: tuple[str, ...] = ()
-    """The levels that the user or the workload requests; empty for the data type's default."""
+    """The levels that the user requests; empty for those of the workload or the data type."""
+    workload: recognition.Recognition | None = None
     datatype: str = ""
     """The name by which the checkers know the data type; empty until it is decided."""
     specification: Specification | None = None
@@ -153,6 +162,7 @@ def interpret(history: History, request: Request, *, all_arguments: bool = False
         all_arguments=all_arguments,
         keeps_acknowledgements=request.keeps_acknowledgements,
         levels=tuple(request.consistency),
+        workload=None if request.workload is None else recognition.require_fit(history, request.workload),
         account=request.account + Account(assumptions=(_ANY_INITIAL,) if is_unknown else ()),
     )
     return given.apply_to(history)
@@ -237,19 +247,39 @@ def _name_functions(interpretation: Interpretation) -> Interpretation:
     return replace(interpretation, history=renamed, recorded=renamed).decide(names=names)
 
 
-def _choose_levels(interpretation: Interpretation) -> Interpretation:
-    """Decide the levels, and add the decisions' account to that of the history.
+def _recognise_workload(interpretation: Interpretation) -> Interpretation:
+    """Decide the workload, and translate its calls.
 
-    If the input comes from a known workload, that workload's levels apply. They do not if the user chose
-    levels or another data type, or if the data type is decided, which shows that this pass has run before.
+    None is recognised if the user chose another data type, or if the type is decided, which shows that this
+    pass has run before.
     """
-    decisions = interpretation.decisions
-    is_default = decisions.model in (None, interpretation.history.hints.get("datatype"))
-    if is_default and not (decisions.levels or decisions.datatype):
-        levels, guesses = workloads.choose_levels(interpretation.history)
-        interpretation = interpretation.decide(
-            levels=levels, account=decisions.account + Account(guesses=guesses)
+    decisions, history = interpretation.decisions, interpretation.history
+    found = decisions.workload
+    may_be_known = history.is_from_jepsen or history.metadata.is_maelstrom_run
+    is_default = decisions.model is None or (
+        history.metadata.is_maelstrom_run and decisions.model == history.metadata.datatype
+    )
+    if found is None and may_be_known and is_default and not decisions.datatype:
+        found = recognition.recognise(history)
+    if found is None:
+        return interpretation
+    workload = found.workload
+    interpretation = interpretation.change(found.translate).decide(
+        workload=found,
+        model=decisions.model or workload.model,
+        account=decisions.account + Account(guesses=found.list_guesses(history)),
+    )
+    if workload.has_data_type:
+        return interpretation
+    if decisions.levels:
+        raise DscheckError(
+            f"{history.name} has the workload {workload.name}, for which only its own rule can be checked: "
+            f"leave {format_option('consistency')} out, or name a data type with {format_option('model')}"
         )
+    return interpretation.decide(datatype=workload.name, names={})
+
+
+def _add_account(interpretation: Interpretation) -> Interpretation:
     account = interpretation.decisions.account
     return interpretation.change(lambda history: replace(history, account=history.account + account))
 
@@ -361,8 +391,9 @@ PASSES: Final = (
     _declare_initial,
     _move_values_to_results,
     _leave_out_extras,
+    _recognise_workload,
     _name_functions,
-    _choose_levels,
+    _add_account,
     _choose_datatype,
     _check_options,
     _parse_initial,

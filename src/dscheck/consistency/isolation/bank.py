@@ -80,20 +80,22 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     """Check the given levels, or by default the bank's invariants and all isolation levels."""
     start = time.process_time()
     balances = _collect_balances(history)
+    unexpected = None
     if completed_reads := _fill_omitted_accounts(history, balances):
+        unexpected = _find_unexpected_account(history, balances)
         balances, history = balances | completed_reads, _replace_results(history, completed_reads)
     nil_reads = _list_nil_reads(history, balances)
     why_incomparable = _explain_incomparable_totals(history, balances)
+    nil_balance = _find_nil_balance(history, nil_reads)
+    wrong_total = None if why_incomparable else _find_wrong_total(history, balances)
     violations = {
-        "constant-total": _find_nil_balance(history, nil_reads)
-        or (None if why_incomparable else _find_wrong_total(history, balances)),
-        "non-negative-balances": _find_negative_balance(history, balances),
+        "constant-total": (nil_balance, wrong_total, unexpected),
+        "non-negative-balances": (_find_negative_balance(history, balances),),
     }
     results = []
     invariants = BANK_LEVELS if levels is None else [name for name in levels if name in BANK_LEVELS]
     for name in invariants:
-        anomaly = violations[name]
-        anomalies = (anomaly,) if anomaly else ()
+        anomalies = tuple(filter(None, violations[name]))
         results.append(
             LevelResult(
                 level=name,
@@ -101,7 +103,7 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
                 covered=plural(len(balances), "read"),
                 algorithm=_ALGORITHM,
                 anomalies=anomalies,
-                warnings=() if anomaly else why_incomparable,
+                warnings=() if anomalies else why_incomparable,
                 seconds=time.process_time() - start,
             )
         )
@@ -111,7 +113,7 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
         reasons += (_OMITTED_ACCOUNT,)
     if isolation_levels:
         results += _check_isolation_levels(
-            history, isolation_levels, violations["constant-total"], reasons, limits
+            history, isolation_levels, nil_balance or wrong_total, reasons, limits
         )
     account = _report_unused_reads(history, [*balances, *nil_reads])
     return [
@@ -224,10 +226,30 @@ def _fill_omitted_accounts(history: History, balances: _Balances) -> _Balances:
     {a: 7, b: 3}, a read of {a: 10} means {a: 10, b: 0}. In other logs, or if a read has an argument, a read
     may cover only a part of the bank. Then nothing is filled in.
     """
-    if not history.format.startswith("jepsen") or (history.argument[list(balances)] != NIL).any():
+    if not history.is_from_jepsen or (history.argument[list(balances)] != NIL).any():
         return {}
     empty = dict.fromkeys((account for value in balances.values() for account in value), 0)
     return {row: {**empty, **value} for row, value in balances.items() if len(value) < len(empty)}
+
+
+def _find_unexpected_account(history: History, balances: _Balances) -> Anomaly | None:
+    """Find an account that most reads of the whole bank lack, although no transfer can have opened it."""
+    arguments = np.unique(history.argument[history.calls("transfer") & (history.outcome != FAIL)]).tolist()
+    named = {account for code in arguments for account in parse_transfer(history.values.value(code))[:2]}
+    counts = Counter(account for value in balances.values() for account in value)
+    rare = [
+        one for one, count in counts.items() if 2 * count < len(balances) and account_name(one) not in named
+    ]
+    if not (named and rare):
+        return None
+    rows = [row for row, value in balances.items() if any(account in value for account in rare)]
+    account = next(account for account in rare if account in balances[rows[0]])
+    sentence = (
+        f"{format_transaction(history, rows[0])} read an account {format_value(account)}, which most reads "
+        "lack, and no transfer can have opened."
+    )
+    witness = Witness(operations=(rows[0],), sentence=sentence)
+    return Anomaly(name="unexpected account", everyday="", witness=witness, key=account, count=len(rows))
 
 
 def _replace_results(history: History, balances: _Balances) -> History:

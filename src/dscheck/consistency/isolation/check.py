@@ -285,7 +285,7 @@ def _search_levels(
     # tried first, and each level gets a limit on its work unless the user set one on the time.
     max_seconds = inf
     if transactions.has_ambiguous_reads and names and not transactions.gaps:
-        serial = mixed_objects.try_quick_serial_order(history, budget)
+        serial = None if budget.is_settled else mixed_objects.try_quick_serial_order(history, budget)
         if serial:
             satisfied.append(serial)
         max_seconds = _DEFAULT_SEARCH_SECONDS

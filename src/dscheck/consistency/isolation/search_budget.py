@@ -22,6 +22,10 @@ class SearchBudget(Budget):
         super().__init__(limits)
         self._ration = WorkLimit(inf)
 
+    @property
+    def is_settled(self) -> bool:
+        return self._ration.seconds_left != inf
+
     def settle(self) -> None:
         self._ration = WorkLimit(min(self._ration.seconds_left, UNREQUESTED_SECONDS))
 

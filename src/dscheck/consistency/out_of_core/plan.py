@@ -23,6 +23,7 @@ from dscheck.consistency.interpretation.acknowledgements import OtherPartitionRe
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
+from dscheck.consistency.workloads.workload import Scope
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.capture.option_effects import Effect, classify_options
 from dscheck.histories.capture.watched_calls import KEY, with_watched
@@ -71,8 +72,7 @@ class PartitionPlan:
             apply_declared_words(partitioned.sample, vocabulary, is_own_type=is_own_type), request
         )
         sample, calls = interpretation.history, partitioned.watched.calls
-        if not request.consistency:
-            _check_levels(sample, interpretation.decisions.levels)
+        interpretation = _request_workload_levels(interpretation)
         model = interpretation.decisions.specification or datatypes.build_specification(sample)
         if obstacle := _find_obstacle(interpretation, model):
             raise refuse(sample, *obstacle)
@@ -133,6 +133,20 @@ class PartitionPlan:
 
 def refuse(history: History, problem: str, fix: str) -> HistoryError:
     return HistoryError(f"cannot be checked in partitions, as {problem}", file=history.name, fix=fix)
+
+
+def _request_workload_levels(interpretation: Interpretation) -> Interpretation:
+    """Turn a workload's rule into requested levels, unless linearizability is checked in its place."""
+    sample, decisions = interpretation.history, interpretation.decisions
+    if (found := decisions.workload) is None:
+        return interpretation
+    if found.has_pairs or not found.workload.has_data_type:
+        raise refuse(sample, f"it has the workload {found.name}", IN_MEMORY_FIX)
+    if not found.is_named and (decisions.levels or found.workload.scope is not Scope.RULE):
+        return interpretation
+    levels = found.list_levels(sample)
+    _check_levels(sample, levels)
+    return interpretation.decide(levels=levels)
 
 
 def _check_levels(sample: History, levels: Sequence[str]) -> None:

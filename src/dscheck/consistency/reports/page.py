@@ -135,7 +135,7 @@ def render_anomalies(
     return _mark_code("\n".join(parts), history)
 
 
-def render_levels(results: Sequence[LevelResult]) -> str:
+def render_levels(results: Sequence[LevelResult], requested: Sequence[str]) -> str:
     statuses = {result.level: get_status(result) for result in results if get_status(result) != MEASURED}
     rows = [_build_row(result) for result in results]
     table = render_block(Table(("level", "verdict", "covered", "algorithm"), rows))
@@ -143,7 +143,8 @@ def render_levels(results: Sequence[LevelResult]) -> str:
     summary = "<summary>Each level, and how it was checked</summary>"
     parts = [f"<section><details{'' if picture else ' open'}>{summary}{picture}{table}</details></section>"]
     for result in results:
-        parts += _render_staleness(result)
+        if result.level in requested:
+            parts += _render_staleness(result)
     return "\n".join(parts)
 
 

@@ -147,6 +147,7 @@ def build_history(
         commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
         final=mark_lines(_as_int64(columns["line"]), _as_int64(columns["final_lines"])),
         echoed=echoed if echoed.any() else None,
+        extra=_as_int64(columns["extra"]) if columns["extra"] else None,
         events=events,
         name=path.name,
         format=format,

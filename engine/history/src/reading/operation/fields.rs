@@ -65,6 +65,8 @@ pub struct Fields<'a> {
     pub may_be_nemesis: bool,
     /// Whether the operation is marked as a final read.
     pub is_final: Option<bool>,
+    /// The codes of the names and values for `Columns::extra`.
+    pub extra: Vec<(i64, i64)>,
 }
 
 impl Fields<'_> {
@@ -177,6 +179,14 @@ fn parse_field<'a, S: Syntax>(
         },
         "detail" => parse_field_value::<S>(text, pool, &mut fields.detail).map(|_| false)?,
         "final" if options.strict => fields.is_final.replace(parse_final::<S>(text, pool)?).is_some(),
+        // `jepsen/extra_fields.py` explains these, and decides whether they count as unused.
+        "rebalance-log" | "seek-to-beginning?" | "link" | "position" if options.jepsen => {
+            if let FieldValue::Code(value) = parse_or_skip::<S>(text, pool)? {
+                fields.extra.push((pool.text(name), value));
+            }
+            recorder.columns.skipped.field(name);
+            false
+        }
         "dscheck" | "error" | "node" | "comment" => {
             fields.header |= name == "dscheck" && options.strict;
             if !options.strict {
@@ -285,7 +295,7 @@ fn parse_field_value<S: Syntax>(
 /// A form that cannot be parsed but can be skipped becomes `Invalid`. That is no error yet, because the map
 /// may turn out to be a note.
 #[inline]
-fn parse_or_skip<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<FieldValue, ReadError> {
+pub fn parse_or_skip<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<FieldValue, ReadError> {
     let begin = text.at;
     let is_nested = S::open_list(text) && {
         S::skip_space(text)?;

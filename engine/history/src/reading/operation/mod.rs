@@ -14,7 +14,7 @@ mod fields;
 mod payloads;
 
 use self::fields::{FieldValue, Fields, parse_fields, source_text};
-pub use self::payloads::parse_micro_ops;
+pub use self::payloads::parse_logged_value;
 use self::payloads::parse_payloads;
 use super::columns::{INFO, NEVER, OK};
 use super::error::ReadError;
@@ -130,7 +130,12 @@ fn build_event<S: Syntax>(
     let Fields { process, key, index, .. } = *fields;
     let time = fields.time.or(fields.call);
     let stamps = (fields.begin_stamp.unwrap_or(NEVER), fields.commit_stamp.unwrap_or(NEVER));
-    Ok(RawEvent { line, process, function, key, argument, result, error, time, index, stamps })
+    let mut extra = NIL;
+    if !fields.extra.is_empty() {
+        let map = recorder.columns.pool.map(&mut fields.extra.clone());
+        extra = map.ok_or_else(|| ReadError::line(line, "duplicate field"))?;
+    }
+    Ok(RawEvent { line, process, function, key, argument, result, error, time, index, stamps, extra })
 }
 
 fn record_final(recorder: &mut Recorder, fields: &Fields, line: u64) -> Result<(), ReadError> {

@@ -4,12 +4,13 @@
 //! value. So `fields` has kept only the offset of such a list, and it is parsed here. Micro-operations go
 //! into `Recorder::micro_ops`, and any other value becomes a value code.
 
-use super::fields::{FieldValue, Fields};
-use crate::reading::conventions::has_field;
+use super::fields::{FieldValue, Fields, parse_or_skip};
+use crate::reading::Pool;
+use crate::reading::conventions::{has_field, pair};
 use crate::reading::error::ReadError;
 use crate::reading::format_options::FormatOptions;
 use crate::reading::micro_operations;
-use crate::reading::pool::{Kind, NIL};
+use crate::reading::pool::{Kind, NIL, TEXT};
 use crate::reading::recorder::{Payload, Recorder};
 use crate::reading::text::{Syntax, Text};
 
@@ -55,6 +56,22 @@ pub fn parse_payloads<S: Syntax>(
     let micro_ops =
         parse_payload::<S>(text, recorder, options, FieldValue::Deferred(begin), MicroOps::Required)?;
     Ok(if fields.is_return() { (Payload::Nothing, micro_ops) } else { (micro_ops, Payload::Nothing) })
+}
+
+/// Parses the value in a line of a text log, by the same rules as the field `value` of a map.
+pub fn parse_logged_value<S: Syntax>(
+    text: &mut Text,
+    recorder: &mut Recorder,
+    options: &FormatOptions,
+    name: &str,
+) -> Result<Payload, ReadError> {
+    let expected = match text.peek() {
+        None => return Ok(Payload::Code(NIL)),
+        Some(b'[') if name == "txn" => MicroOps::Required,
+        Some(_) => MicroOps::Allowed,
+    };
+    let value = parse_or_skip::<S>(text, &mut recorder.columns.pool)?;
+    parse_payload::<S>(text, recorder, options, value, expected)
 }
 
 /// Decides whether a map without the field `txn` has micro-operations. They are allowed in Jepsen's files,
@@ -126,6 +143,15 @@ fn parse_payload<S: Syntax>(
     expected: MicroOps,
 ) -> Result<Payload, ReadError> {
     let require_txn = expected == MicroOps::Required;
+    if options.jepsen && expected != MicroOps::Never {
+        let keyed = match slot {
+            FieldValue::Code(code) => unwrap_independent_key(recorder, options, code, require_txn),
+            _ => None,
+        };
+        if let Some(payload) = keyed {
+            return Ok(payload);
+        }
+    }
     match slot {
         FieldValue::Nothing => Ok(Payload::Nothing),
         FieldValue::Code(code) if require_txn && code != NIL => {
@@ -154,11 +180,66 @@ fn parse_payload<S: Syntax>(
     }
 }
 
+/// Reads a transaction under a key of `jepsen.independent`; returns `None` for any other value.
+///
+/// Each such key has objects of its own, so `[7 [[:w 1 5]]]` becomes a write of the key `[7 1]`.
+fn unwrap_independent_key(
+    recorder: &mut Recorder,
+    options: &FormatOptions,
+    code: i64,
+    require_txn: bool,
+) -> Option<Payload> {
+    let pool = &mut recorder.columns.pool;
+    let (outer_key, steps) = pair(pool, code)?;
+    let steps = pool.items_of(steps, Kind::List).filter(|steps| require_txn || !steps.is_empty())?;
+    let mut micro_ops = Vec::new();
+    for &step in steps {
+        let (&name, operands) = pool.items_of(step, Kind::List)?.split_first()?;
+        let name = rename_step(options, text_of(pool, name)?);
+        if is_log_step(name) {
+            return Some(Payload::Code(code));
+        }
+        let kind = micro_operations::kind(name.as_bytes())?;
+        micro_ops.push(match *operands {
+            [key] => (kind, key, NIL),
+            [key, value] => (kind, key, value),
+            _ => return None,
+        });
+    }
+    // A predicate would range over the objects of all keys.
+    if micro_ops.iter().any(|&(kind, ..)| kind == micro_operations::SCAN) {
+        return None;
+    }
+    for (_, key, _) in &mut micro_ops {
+        *key = pool.compound(Kind::List, &[outer_key, *key]);
+    }
+    recorder.micro_ops = micro_ops;
+    recorder.has_keyed_transactions = true;
+    Some(Payload::Micros)
+}
+
+fn text_of(pool: &Pool, code: i64) -> Option<&str> {
+    match pool.atom_of(code)? {
+        (TEXT, bytes) => std::str::from_utf8(bytes).ok(),
+        _ => None,
+    }
+}
+
+/// Applies the user's vocabulary, if that gives the name of a micro-operation.
+fn rename_step<'a>(options: &'a FormatOptions, name: &'a str) -> &'a str {
+    let renamed = options.vocabulary.function(name);
+    renamed.filter(|name| micro_operations::kind(name.as_bytes()).is_some()).unwrap_or(name)
+}
+
+fn is_log_step(name: &str) -> bool {
+    matches!(name, "send" | "poll")
+}
+
 /// Parses a list such as `[["r", "x", 1], ["w", "y", 2]]` into `recorder.micro_ops`.
 ///
 /// Returns false if the list is a plain value instead. That is an error if `require_txn`, except for the
 /// `send` and `poll` of a Kafka-style log, whose transactions are plain values.
-pub fn parse_micro_ops<S: Syntax>(
+fn parse_micro_ops<S: Syntax>(
     text: &mut Text,
     recorder: &mut Recorder,
     options: &FormatOptions,
@@ -172,13 +253,12 @@ pub fn parse_micro_ops<S: Syntax>(
         first = false;
         let is_list = S::open_list(text) && S::next_item(text, true)?;
         let name = if is_list { S::word(text)? } else { None };
-        let renamed = name.and_then(|name| options.vocabulary.function(name));
-        let name = renamed.filter(|name| micro_operations::kind(name.as_bytes()).is_some()).or(name);
+        let name = name.map(|name| rename_step(options, name));
         // Jepsen's multi-register workload differs from its rw-register only by these longer names.
         recorder.long_names |= matches!(name, Some("read" | "write"));
         let Some(kind) = name.and_then(|name| micro_operations::kind(name.as_bytes())) else {
-            let is_log_step = recorder.micro_ops.is_empty() && matches!(name, Some("send" | "poll"));
-            if require_txn && !is_log_step {
+            let is_of_log = recorder.micro_ops.is_empty() && name.is_some_and(is_log_step);
+            if require_txn && !is_of_log {
                 let message = format!("{} is not a micro-operation", name.unwrap_or("this"));
                 let fix = "they are [kind, key, value]; kinds are r, w, append, inc, add, delete and scan";
                 return Err(ReadError::at(begin, message).fix(fix));

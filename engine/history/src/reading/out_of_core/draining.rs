@@ -68,6 +68,7 @@ impl Drain {
             self.operations += 1;
         }
         self.take_notes(recorder);
+        recorder.columns.extra.clear(); // linearizability does not depend on these fields
         recorder.select(&pending_rows);
         recorder.has_header = true; // reject any later header, even if no rows remain
         self.kept_rows = pending_rows.len();

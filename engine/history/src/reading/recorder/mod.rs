@@ -56,6 +56,8 @@ pub struct RawEvent {
     pub index: Option<i64>,
     /// The database's start and commit timestamps of a transaction, each NEVER if it is missing.
     pub stamps: (i64, i64),
+    /// The entry for `Columns::extra`.
+    pub extra: i64,
 }
 
 /// How events are ordered.
@@ -76,6 +78,8 @@ pub struct Recorder {
     pub micro_ops: Vec<MicroOp>,
     /// Whether micro-operations are called `read` and `write`, rather than `r` and `w`.
     pub long_names: bool,
+    /// Whether some transaction was recorded as `[key micro-operations]`.
+    pub has_keyed_transactions: bool,
     /// The (start, count) of each row's entries in the `micro_` columns; empty if there are no transactions.
     pub(super) spans: Vec<(u64, u32)>,
     /// Whether lines hold whole operations rather than events; `None` before the first.
@@ -104,6 +108,7 @@ impl Recorder {
             order,
             micro_ops: Vec::new(),
             long_names: false,
+            has_keyed_transactions: false,
             spans: Vec::new(),
             has_whole_operations: None,
             indices: Vec::new(),
@@ -243,6 +248,7 @@ impl Recorder {
             columns.return_time.push(NEVER);
         }
         self.store_stamps(row, event.stamps);
+        self.store_extra(row, event.extra);
         if event.argument == Payload::Micros || event.result == Payload::Micros {
             self.store_micro_ops(row);
         } else if !self.spans.is_empty() {
@@ -292,6 +298,7 @@ impl Recorder {
             }
         }
         self.store_stamps(row, event.stamps);
+        self.store_extra(row, event.extra);
         self.store_result(row, outcome, event)
     }
 
@@ -372,6 +379,17 @@ impl Recorder {
             columns.micro_value[first + at] = value;
         }
         self.spans[row] = (first as u64, self.micro_ops.len() as u32);
+    }
+
+    /// A completion without further fields keeps those of its invocation.
+    fn store_extra(&mut self, row: usize, extra: i64) {
+        let columns = &mut self.columns;
+        if extra != NIL || !columns.extra.is_empty() {
+            columns.extra.resize(columns.process.len(), NIL);
+        }
+        if extra != NIL {
+            columns.extra[row] = extra;
+        }
     }
 
     /// Stores the database's timestamps of an event. Where the event has none, the row keeps its own.

@@ -3,6 +3,7 @@
 edn, json, log   each read one syntax, which the engine parses
 reading          applies Jepsen's conventions, for all three
 final_marks      finds the marks of final reads
+extra_fields     the further fields that some workloads have
 draining         expands the drain of a queue into dequeues
 maelstrom        recognises the workload of a Maelstrom run
 writing          converts a history into events, for edn and json

@@ -10,13 +10,15 @@ drain, and has a process of its own.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
+from dscheck.histories.alternatives import Mask, with_alternatives
 from dscheck.histories.building import positions
-from dscheck.histories.history import OK, History, renumber_positions, select_rows
+from dscheck.histories.history import INFO, OK, Alternative, History, renumber_positions, select_rows
 from dscheck.histories.not_found import mark_not_found, move_not_found
 from dscheck.histories.values import ATOM, NIL
 
@@ -27,10 +29,7 @@ _EXHAUSTED: Final = "exhausted"
 
 
 def expand_drains(history: History) -> History:
-    """Replace each successful drain with its dequeues.
-
-    Other drains are left unchanged, because the number of elements that they removed is unknown.
-    """
+    """Replace each successful drain with its dequeues, and each other with a dequeue of its outcome."""
     if DRAIN not in history.functions or history.micro is not None:
         return history
     is_drain = (history.function == history.functions.index(DRAIN)) & (history.outcome == OK)
@@ -51,7 +50,8 @@ def expand_drains(history: History) -> History:
     names = dict.fromkeys([*history.functions, _DEQUEUE])
     dequeue_rows = np.flatnonzero(is_drain[rows])
     expanded.result[dequeue_rows] = [item for items in drained for item in items]
-    expanded.function[dequeue_rows] = list(names).index(_DEQUEUE)
+    is_unsuccessful = expanded.calls(DRAIN) & (expanded.outcome != OK)
+    expanded.function[is_drain[rows] | is_unsuccessful] = list(names).index(_DEQUEUE)
     for row in dequeue_rows:
         process = values.value(int(expanded.process[row]))
         expanded.process[row] = values.code(f"{process} drains {row}")
@@ -59,4 +59,18 @@ def expand_drains(history: History) -> History:
     invoked, returned = positions(expanded.invoked, expanded.returned)
     drained_history = replace(expanded, invoked=invoked, returned=returned, functions=tuple(names))
     # The alternative reading for "not found" refers to rows, so it must be given their new numbers.
-    return move_not_found([history], drained_history, mark_not_found(history)[rows])
+    drained_history = move_not_found([history], drained_history, mark_not_found(history)[rows])
+    return _doubt_timeouts(drained_history, is_unsuccessful & (expanded.outcome == INFO))
+
+
+def _doubt_timeouts(history: History, timeouts: Mask) -> History:
+    """A drain that timed out may have removed any elements, which excuses a queue that lacks some."""
+    is_affected = np.isin(history.key, history.key[timeouts]) & (history.outcome == OK)
+    puts, takes = is_affected & ~history.calls(_DEQUEUE), is_affected & history.calls(_DEQUEUE)
+    missing = Counter(zip(history.key[puts].tolist(), history.argument[puts].tolist(), strict=True))
+    missing -= Counter(zip(history.key[takes].tolist(), history.result[takes].tolist(), strict=True))
+    if not missing:
+        return history
+    cause = "a drain that timed out, and may have removed any elements"
+    remedy = "record each dequeue of a drain as a call of its own"
+    return with_alternatives(history, Alternative(cause, remedy, frozenset(key for key, _ in missing)))

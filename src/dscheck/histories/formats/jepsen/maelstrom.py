@@ -150,7 +150,7 @@ def infer_workload(history: History) -> str:
         return ""
     if "broadcast" in functions:
         return "broadcast"
-    if functions != {"add", "read"} or not (_marks_final_reads(history) or _pauses_for_recovery(history)):
+    if functions != {"add", "read"} or not (marks_final_reads(history) or _pauses_for_recovery(history)):
         return ""
     results = history.result[history.calls("read") & (history.outcome == OK)]
     added = history.argument[history.calls("add")]
@@ -161,7 +161,7 @@ def infer_workload(history: History) -> str:
     return "pn-counter" if (added < 0).any() else "g-counter"
 
 
-def _marks_final_reads(history: History) -> bool:
+def marks_final_reads(history: History) -> bool:
     """Whether the file has the field `:final?`, with which Maelstrom marks the reads at the end of a run.
 
     The reader does not use that field, so the account lists it as left out.

@@ -20,6 +20,7 @@ Beside the arrays of the operations, the engine's `columns` have these entries:
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -30,7 +31,8 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, guess_initial_value, with_account
 from dscheck.histories.errors import ErrorKind, HistoryError
-from dscheck.histories.faults import pair_nemesis_faults
+from dscheck.histories.faults import Note, pair_nemesis_faults
+from dscheck.histories.formats.encoding import format_edn
 from dscheck.histories.formats.engine_columns import (
     Columns,
     Parse,
@@ -40,7 +42,7 @@ from dscheck.histories.formats.engine_columns import (
     parse_files,
     read_in_any_unit,
 )
-from dscheck.histories.formats.jepsen import final_marks
+from dscheck.histories.formats.jepsen import extra_fields, final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
 from dscheck.histories.history import ALL, APPEND, OK, READ, SCAN, WRITE, History
 from dscheck.histories.keyed_triples import has_keyed_triples, may_have_keyed_triples
@@ -75,11 +77,13 @@ def _read(path: Path, shape: str, format: str, parts: Sequence[Path], parse: Par
 
 def _build(columns: Columns, path: Path, format: str) -> History:
     values = extract_values(columns)
+    skipped_fields, *counts = columns["skipped"]
+    unused = [name for name in skipped_fields if not extra_fields.is_used(name, columns["functions"])]
     history = build_history(
-        columns,
+        {**columns, "skipped": (unused, *counts)},
         path=path,
         format=format,
-        events=pair_nemesis_faults(extract_notes(columns, values)),
+        events=pair_nemesis_faults(map(_format_note, extract_notes(columns, values))),
         values=values,
     )
     history.hints.update(_infer_hints(history, columns))
@@ -93,6 +97,14 @@ def _build(columns: Columns, path: Path, format: str) -> History:
         history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes], warn=False
     )
     return expand_drains(_normalise_full_scans(history))
+
+
+def _format_note(note: Note) -> Note:
+    """Write a compound value of the nemesis as EDN."""
+    with suppress(HistoryError):  # JSON may have bytes, which EDN lacks
+        if isinstance(note.detail, tuple | frozenset | dict):
+            return note._replace(detail=format_edn(note.detail))
+    return note
 
 
 def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> History:

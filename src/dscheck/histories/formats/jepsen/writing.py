@@ -63,12 +63,14 @@ def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) ->
 def _encode_operation(history: History, row: int, phase: str, encode: Encode, keyword: Encode) -> Fields:
     value = history.values.value
     key = {} if history.key[row] == NIL else {"key": encode(value(int(history.key[row])))}
+    extra = {} if history.extra is None else value(int(history.extra[row])) or {}
     return {
         "type": keyword(phase),
         "f": keyword(history.functions[history.function[row]]),
         **key,
         "value": _encode_value(history, row, phase, encode, keyword),
         "process": encode(value(int(history.process[row]))),
+        **{name: encode(entry) for name, entry in extra.items()},
     }
 
 

@@ -34,7 +34,7 @@ from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.settling import SETTLING_HINT
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, VERSION
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS
+from dscheck.histories.history import FINDINGS, FROM_JEPSEN, NODE_FAILURES, WHOLE_FINAL_READS
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 
@@ -88,6 +88,7 @@ _HINTS: Final = (
     WHOLE_FINAL_READS,
     "promised_level",
     "one_node",
+    FROM_JEPSEN,
     NODE_FAILURES,
     FINDINGS,
     REACHED_ASSERTIONS,

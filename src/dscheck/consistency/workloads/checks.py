@@ -1,0 +1,208 @@
+"""Check the history of a known workload: its rule first, and then any stronger level.
+
+    the rule     the stronger level          the verdict
+    violated     anything                    violated
+    holds        decided                     that of the stronger level
+    holds        stopped by the work limit   holds, for the rule alone, and with a warning
+    undecided    has no work limit           that of the stronger level
+
+If the user names the workload, the stronger level is left out. If they request levels, those are checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from math import inf
+from time import perf_counter
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Account, Doubt
+from dscheck.common.limits import Budget
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.checks import HistoryChecks
+from dscheck.consistency.groups import Rows, list_groups
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import (
+    MISSING_PARTS_REASON,
+    Finding,
+    LevelResult,
+    format_extent,
+    mark_unchecked,
+    undecided_if_violated,
+    with_remark,
+)
+from dscheck.consistency.levels import Family, resolve
+from dscheck.consistency.operation_formatting import format_size
+from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.work_limit import WorkLimit
+from dscheck.consistency.workloads.independent import merge_keys, restore_rows
+from dscheck.consistency.workloads.recognition import WORKLOADS
+from dscheck.consistency.workloads.result import WorkloadResult
+from dscheck.consistency.workloads.workload import Scope
+from dscheck.histories.history import History, renumber_positions, select_rows
+from dscheck.histories.values import NIL, Codes
+
+_STRONGER_SECONDS: Final = 1.5
+_STRONGER_OPERATIONS: Final = 20_000
+"""The stronger level gets `_STRONGER_SECONDS` of work for so many operations, and never less."""
+
+
+class WorkloadChecks(HistoryChecks):
+    def __init__(self, interpretation: Interpretation, budget: Budget) -> None:
+        super().__init__(interpretation, budget)
+        decisions = interpretation.decisions
+        assert decisions.workload is not None
+        self._recognition, self._workload = decisions.workload, decisions.workload.workload
+        self._rule_levels: tuple[str, ...] = ()
+        """Empty if the rule is not checked, because the user has only requested levels."""
+        if self._recognition.is_named or not self.requested:
+            # As in Elle, requested levels replace a rule that is only the default level.
+            general = tuple(name for name, _ in self.requested or [self.choose_default_level()])
+            self._rule_levels = self._recognition.list_levels(self.history) or general
+        is_chosen = self._recognition.is_named or self.requested
+        self._scope = Scope.RULE if is_chosen else self._workload.scope
+        if self._scope is Scope.RULE and not self._workload.rule:  # so that each level gets a full search
+            self._interpretation = interpretation.decide(levels=(*self._rule_levels, *decisions.levels))
+        self._counts: Mapping[str, int] = {}
+        self._is_stronger_stopped = False
+
+    def check(self) -> list[LevelResult]:
+        if self._scope is Scope.DEFAULT:
+            return super().check()
+        own = self._check_rule() if self._rule_levels else []
+        if self._scope is Scope.STRONGER:
+            return self._add_stronger(own)
+        others = [(name, family) for name, family in self.requested if name not in self._rule_levels]
+        return own + self._check_levels(others)
+
+    def check_without(self, rows: Rows) -> list[LevelResult]:
+        if self._workload.has_data_type:
+            return super().check_without(rows)
+        return self.check_variant(self._interpretation.without(rows))
+
+    def choose_verdict_levels(self, results: Sequence[LevelResult]) -> tuple[str, ...]:
+        if self._scope is Scope.RULE:
+            return tuple(dict.fromkeys((*self._rule_levels, *(name for name, _ in self.requested))))
+        default, *violated = super().choose_verdict_levels(results)
+        verdict = next(result.verdict for result in results if result.level == default)
+        if self._is_stronger_stopped and verdict is Verdict.UNDECIDED:
+            return tuple(dict.fromkeys((*self._rule_levels, *violated)))
+        return (default, *violated)
+
+    def summarise_workload(self, results: Sequence[LevelResult]) -> WorkloadResult | None:
+        if not self._rule_levels:
+            return None
+        own = [result for result in results if result.level in self._rule_levels]
+        counts = self._counts
+        # A count of 0 must not come from a check that was cut short, or whose violation is in question.
+        if self._workload.count and all(result.verdict is not Verdict.UNDECIDED for result in own):
+            counts = self._workload.count(self.history, [one for result in own for one in result.anomalies])
+        return WorkloadResult(
+            name=self._workload.name,
+            levels=self._rule_levels,
+            counts=counts,
+            stronger_level=self.choose_default_level()[0] if self._scope is Scope.STRONGER else "",
+        )
+
+    # The rule
+
+    def _check_rule(self) -> list[LevelResult]:
+        if self._workload.rule:
+            return self._run_or_abort(self._rule_levels, partial(self._run_rule, self._workload.rule))
+        results = self._check_levels([resolve(level) for level in self._rule_levels])
+        if all(result.verdict is Verdict.HOLDS for result in results) and (doubts := self._doubt_rivals()):
+            return [replace(result, account=result.account + Account(untested=doubts)) for result in results]
+        return results
+
+    def _run_rule(self, rule: Callable[[History], Finding]) -> list[LevelResult]:
+        history, start, (level,) = self.history, perf_counter(), self._rule_levels
+        if obstacle := self._find_obstacle():
+            return [mark_unchecked(level, obstacle)]
+        finding = rule(history)
+        self._counts = finding.measures
+        result = LevelResult(
+            level=level,
+            verdict=finding.verdict,
+            covered=format_size(history),
+            algorithm=f"the rule of Jepsen's {self._workload.name} workload",
+            anomalies=finding.anomalies,
+            seconds=perf_counter() - start,
+            account=history.account,
+        )
+        result = with_remark(result, finding.reason)
+        return [
+            undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result
+        ]
+
+    def _find_obstacle(self) -> str:
+        """Return why the functions of `rules` do not apply; empty if they do."""
+        if self._interpretation.decisions.is_initial_unknown or self.history.metadata.initial:
+            return Reason("the workload's rule is only for a system that starts empty", Remedy.NONE)
+        if not self.history.ordered_in_time and self.history.micro is None:
+            return Reason("the workload's rule needs real time", Remedy.RECORD_TIMES)
+        return ""
+
+    def _doubt_rivals(self) -> tuple[Doubt, ...]:
+        """Return a doubt for each rival whose rule is violated. Rivals have the same data type."""
+        if self._find_obstacle():
+            return ()
+        doubts, name = [], self._workload.name
+        for rival in self._recognition.rivals:
+            rule = WORKLOADS[rival].rule
+            if rule and (anomalies := rule(self.history).anomalies):
+                reason = f"it passes as the workload {name}, but fails as {rival}, which has the same calls"
+                options = " or with ".join(format_option("workload", one) for one in (name, rival))
+                doubts.append(
+                    Doubt(reason, f"verify it with {options}, where {anomalies[0].witness.sentence}")
+                )
+        return tuple(doubts)
+
+    # The stronger level
+
+    def _add_stronger(self, own: list[LevelResult]) -> list[LevelResult]:
+        """Return the results of the default levels, with those of the rule."""
+        is_violated = any(result.verdict is Verdict.VIOLATED for result in own)
+        if is_violated and self._workload.refutes_linearizability:
+            (rule,) = own
+            anomalies = tuple(replace(one, name="not linearizable") for one in rule.anomalies)
+            return [replace(rule, level="linearizable", anomalies=anomalies, implied_by=rule.level), rule]
+        holds = all(result.verdict is Verdict.HOLDS and not result.vacuous for result in own)
+        seconds = _STRONGER_SECONDS * max(len(self.history) / _STRONGER_OPERATIONS, 1)
+        with WorkLimit.unless_timed(
+            seconds if holds or is_violated else inf, self._budget.seconds_left
+        ) as limit:
+            results = {result.level: result for result in super().check()}
+        level, _ = self.choose_default_level()
+        stronger = results[level]
+        if limit.is_reached and stronger.verdict is Verdict.UNDECIDED and not stronger.question:
+            self._is_stronger_stopped = True
+            warning = (
+                f"the stronger level {level} is undecided, as its search reached the default limit: search "
+                f"longer with {format_option('time')}, or check only the rule with "
+                f"{format_option('workload', self._workload.name)}"
+            )
+            results[level] = replace(stronger, warnings=(*stronger.warnings, warning))
+        results |= {result.level: result for result in own}
+        return list(results.values())
+
+    # Independent keys
+
+    def check_family(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
+        if not (self._workload.splits_keys and self.history.has_keys):
+            return super().check_family(family, names)
+        by_key = []
+        for rows in list_groups(self.history.key):
+            checks = HistoryChecks(self._interpretation.change(partial(_select_object, rows)), self._budget)
+            by_key.append([restore_rows(one, rows.tolist()) for one in checks.check_family(family, names)])
+        size = format_extent(len(by_key), len(self.history))
+        return [merge_keys(results, size) for results in zip(*by_key, strict=True)]
+
+
+def _select_object(rows: Codes, history: History) -> History:
+    part = renumber_positions(replace(select_rows(history, rows), events=()))
+    return replace(part, key=np.full(len(rows), NIL))

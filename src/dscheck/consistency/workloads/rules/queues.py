@@ -1,0 +1,47 @@
+"""The rule of Jepsen's `total-queue` checker: what goes in must come out, in any order and at least once."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from dscheck.common.lazy import LazyModule
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.level_result import Finding
+from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.values import NIL, Codes
+
+if TYPE_CHECKING:
+    from dscheck.consistency.deliveries import queues
+else:
+    queues = LazyModule("dscheck.consistency.deliveries.queues")
+
+
+def check(history: History) -> Finding:
+    checker = queues.QueueChecker(history, "enqueue", "dequeue", is_drained=True)
+    lost, counts = checker.find_lost(), _count(history)
+    unexpected = (one for one in checker.find_duplicates().anomalies if one.name != queues.DUPLICATE)
+    if anomalies := (*lost.anomalies, *unexpected):
+        return Finding(anomalies, measures=counts)
+    untested = None if counts["acknowledged"] else Reason("no enqueue was acknowledged", Remedy.NONE)
+    return Finding(inconclusive=lost.inconclusive or untested, measures=counts)
+
+
+def _count(history: History) -> dict[str, int]:
+    def count_elements(rows: Rows, column: Codes) -> Counter[tuple[int, int]]:
+        return Counter(zip(history.key[rows].tolist(), column[rows].tolist(), strict=True))
+
+    is_enqueue, is_ok = history.calls("enqueue"), history.outcome == OK
+    possible = count_elements(is_enqueue & (history.outcome != FAIL), history.argument)
+    acknowledged = count_elements(is_enqueue & is_ok, history.argument)
+    delivered = count_elements(~is_enqueue & is_ok & (history.result != NIL), history.result)
+    unexpected = sum(count for element, count in delivered.items() if element not in possible)
+    return {
+        "attempted": int(is_enqueue.sum()),
+        "acknowledged": acknowledged.total(),
+        "recovered": ((delivered & possible) - acknowledged).total(),
+        "lost": (acknowledged - delivered).total(),
+        "duplicated": (delivered - possible).total() - unexpected,
+        "unexpected": unexpected,
+    }

@@ -1,0 +1,137 @@
+"""The rules of Jepsen's `set` and `set-full` checkers.
+
+An element is *known* once its add was acknowledged, or a read has returned it. By the last read, it is
+
+    stable       if that read has it; also stale, if an earlier read lacked it although it was known
+    lost         if that read lacks it, although it was known when the read began
+    never-read   otherwise
+
+As in CockroachDB's suite, no read may have an element twice, or one whose add failed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.formatting import plural
+from dscheck.consistency.groups import Rows, list_groups
+from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.consistency.reasons import Remedy
+from dscheck.consistency.workloads.rules.tally import Tally
+from dscheck.histories.history import FAIL, NEVER, OK, History
+from dscheck.histories.values import NIL, Codes
+
+_FAULTS: Final = ("lost", "duplicated", "unexpected")
+_NO_ROW: Final = -1
+
+
+def check_final_read(history: History) -> Finding:
+    tally, unread = Tally(history, "attempted", "acknowledged", "recovered", *_FAULTS), 0
+    for adds, reads in _list_sets(history):
+        elements = _Elements(history, adds, reads[np.argsort(history.returned[reads])[-1:]])
+        elements.report(tally)
+        tally.counts["acknowledged"] += int(elements.is_acknowledged.sum())
+        tally.counts["recovered"] += int((elements.is_stable & ~elements.is_acknowledged).sum())
+        unread += int((elements.is_acknowledged & ~elements.is_stable).sum())
+    if unread:
+        reason = f"no read began after the adds of {plural(unread, 'acknowledged element')}"
+        return tally.finish(reason, Remedy.READ_WHEN_SETTLED)
+    return tally.finish("" if tally.counts["acknowledged"] else "no add was acknowledged")
+
+
+def check_all_reads(history: History) -> Finding:
+    tally = Tally(history, "attempted", "stable", "never-read", "stale", *_FAULTS)
+    for adds, reads in _list_sets(history):
+        elements = _Elements(history, adds, reads)
+        elements.report(tally)
+        tally.counts["stable"] += int(elements.is_stable.sum())
+        tally.counts["stale"] += elements.count_stale()
+    tally.counts["never-read"] = tally.counts["attempted"] - tally.counts["stable"] - tally.counts["lost"]
+    reason = "" if tally.counts["stable"] else "no last read returned an added element"
+    return tally.finish(reason, Remedy.READ_WHEN_SETTLED)
+
+
+def count(history: History, anomalies: Sequence[Anomaly]) -> Mapping[str, int]:
+    return check_all_reads(history).measures
+
+
+def _list_sets(history: History) -> list[tuple[Codes, Codes]]:
+    """Return the rows of the adds and of the successful reads of each key."""
+    is_add = ~history.calls("read")
+    is_read = ~is_add & (history.outcome == OK)
+    return [(rows[is_add[rows]], rows[is_read[rows]]) for rows in list_groups(history.key)]
+
+
+class _Elements:
+    """What the reads of one set show. The arrays have an entry for each element that was to be added."""
+
+    def __init__(self, history: History, adds: Codes, reads: Codes) -> None:
+        self._history, self._adds, self._reads = history, adds, reads
+        self._codes, added = np.unique(history.argument[adds], return_inverse=True)
+        size = len(self._codes)
+        self._is_possible = np.isin(np.arange(size), added[history.outcome[adds] != FAIL])
+        self._known_at = np.full(size, NEVER)
+        is_ok = history.outcome[adds] == OK
+        np.minimum.at(self._known_at, added[is_ok], history.returned[adds[is_ok]])
+        self.is_acknowledged: Rows = self._known_at != NEVER
+        self._last_absent = np.full(size, _NO_ROW)
+        """The row of the last read that lacks the element."""
+        self.is_stable: Rows = np.zeros(size, np.bool_)
+        self._duplicated: dict[int, int] = {}
+        self._unexpected: dict[int, int] = {}
+        """These two have a read for the code of each such element."""
+        for read in reads.tolist():
+            self._add_read(read)
+
+    def _add_read(self, read: int) -> None:
+        history = self._history
+        result = int(history.result[read])
+        items = np.array(history.values.item_codes(result) if result != NIL else (), np.int64)
+        is_present = np.isin(self._codes, items)
+        if np.count_nonzero(is_present & self._is_possible) < len(items):
+            distinct, copies = np.unique(items, return_counts=True)
+            self._duplicated |= dict.fromkeys(distinct[copies > 1].tolist(), read)
+            is_expected = np.isin(distinct, self._codes[self._is_possible])
+            self._unexpected |= dict.fromkeys(distinct[~is_expected].tolist(), read)
+        np.minimum(self._known_at, history.returned[read], out=self._known_at, where=is_present)
+        self._last_absent[~is_present] = read
+        self.is_stable = is_present
+
+    def _mark_missed(self) -> Rows:
+        """Return the elements that were known when a read that lacks them began."""
+        is_late = self._history.invoked[self._last_absent] > self._known_at
+        is_missed: Rows = (self._last_absent != _NO_ROW) & is_late
+        return is_missed
+
+    def count_stale(self) -> int:
+        return int((self._mark_missed() & self.is_stable).sum())
+
+    def report(self, tally: Tally) -> None:
+        history = self._history
+        tally.counts["attempted"] += len(self._codes)
+        if len(lost := np.flatnonzero(self._mark_missed() & ~self.is_stable)):
+            rows, read = np.concatenate([self._adds, self._reads]), self._reads[-1]
+            source = rows[history.returned[rows] == self._known_at[lost[0]]][0]
+            sentence = (
+                f"{self._format(self._codes[lost[0]])} was {'read' if source in self._reads else 'added'} by "
+                f"{format_transaction(history, source)}, but the last read, of "
+                f"{format_transaction(history, read)}, lacks it"
+            )
+            tally.report("lost", sentence, (source, read), count=len(lost))
+        if self._duplicated:
+            code, read = next(iter(self._duplicated.items()))
+            sentence = f"{format_transaction(history, read)} read {self._format(code)} more than once"
+            tally.report("duplicated", sentence, [read], count=len(self._duplicated))
+        if self._unexpected:
+            code, read = next(iter(self._unexpected.items()))
+            failed = self._adds[history.argument[self._adds] == code][:1]
+            reason = "although adding it failed" if len(failed) else "which was never added"
+            sentence = f"{format_transaction(history, read)} read {self._format(code)}, {reason}"
+            tally.report("unexpected", sentence, (*failed, read), count=len(self._unexpected))
+
+    def _format(self, code: int) -> str:
+        return f"element {format_value(self._history.values.value(int(code)))}"

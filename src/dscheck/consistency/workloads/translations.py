@@ -1,0 +1,59 @@
+"""Turn the calls of a workload into those of its data type."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from dscheck.common.option_names import format_option
+from dscheck.consistency.interpretation.function_names import rename_functions
+from dscheck.histories.alternatives import with_alternatives
+from dscheck.histories.formats.jepsen.extra_fields import REBALANCE_LOG, has_extra_fields
+from dscheck.histories.history import OK, Alternative, History
+from dscheck.histories.values import NIL
+
+
+def rename_writes(history: History) -> History:
+    """A `write` inserts a row of its own, so it adds to a set."""
+    return rename_functions(history, {"write": "add"}) if "write" in history.functions else history
+
+
+def doubt_initial_nil(history: History) -> History:
+    """Add the reading that independent registers start at 0, as in YugabyteDB's suite, unless one was nil."""
+    results = history.result[history.calls("read") & (history.outcome == OK)]
+    if not history.has_keys or "initial" in history.hints or NIL in results or 0 not in results:
+        return history
+    reading = Alternative(
+        "registers that start at 0, as in some of Jepsen's suites",
+        f"if they do, use {format_option('initial', '0')}; if not, {format_option('model', 'cas-register')}",
+        change=partial(History.with_initial, initial=0),
+    )
+    return with_alternatives(history, reading)
+
+
+def doubt_rebalances(history: History) -> History:
+    """If the format omits a consumer group's rebalances, add the reading that they happened."""
+    if has_extra_fields(history) or not history.calls("subscribe").any():
+        return history
+    reading = Alternative(
+        "a rebalance between two polls of one call",
+        f"verify the run's history.edn, which has :{REBALANCE_LOG}",
+        change=partial(_assume_rebalances, history),
+    )
+    return with_alternatives(history, reading)
+
+
+def _assume_rebalances(translated: History, source: History) -> History:
+    """Mark all subscribed partitions as rebalanced in each call with several polls."""
+    values = translated.values
+    subscriptions = np.unique(translated.argument[translated.calls("subscribe")]).tolist()
+    keys = {key for code in subscriptions for key in values.list_items(code)}
+    rebalance = values.code({REBALANCE_LOG: [{"keys": [values.value(key) for key in keys]}]})
+    poll = values.code("poll")
+    poll_counts = [
+        sum(poll in values.list_items(step)[:1] for step in values.list_items(code))
+        for code in translated.argument.tolist()
+    ]
+    return replace(source, extra=np.where(np.array(poll_counts) > 1, rebalance, NIL))
