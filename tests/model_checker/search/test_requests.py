@@ -63,7 +63,13 @@ def test_an_interrupted_audit_keeps_the_result(monkeypatch: pytest.MonkeyPatch) 
 @pytest.mark.slow
 def test_progress_reports_all_counters() -> None:
     reports: list[dict[str, float]] = []
-    explore(Ladder(climbers=3, top=140), progress=lambda numbers: reports.append(dict(numbers)), audit="none")
+
+    def stop_at_first(numbers):
+        reports.append(dict(numbers))
+        raise KeyboardInterrupt
+
+    # Reports come at intervals of time, so the search must not end before the first.
+    explore(Ladder(climbers=3, top=10**6), progress=stop_at_first, audit="none", auto_walks=False)
     assert reports
     assert reports[-1].keys() == {
         "states",

@@ -168,7 +168,7 @@ def test_an_interrupt_is_undecided() -> None:
     def interrupt(_: object) -> None:
         raise KeyboardInterrupt
 
-    result = explore(Ladder(climbers=3, top=150), progress=interrupt, audit="none")
+    result = explore(Ladder(climbers=3, top=10**6), progress=interrupt, audit="none")
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
 
 

@@ -44,6 +44,8 @@ def test_memory_sizes_have_limits(amount: str) -> None:
         assert dscheck(command, "voting", "--memory", amount).exit_code == 2
 
 
+# A limit can interrupt any code, also between `open` and its `with`. The finalizer then closes the file.
+@pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 @pytest.mark.sampled(18, ci=5)
 @pytest.mark.parametrize(
     "limits",
