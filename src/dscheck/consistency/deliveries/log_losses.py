@@ -109,18 +109,20 @@ def _find_torn_writes(log: IndexedLog) -> Iterator[Occurrence]:
     keys = {record.key for sends in batches for record in sends if identify(record) not in polled}
     if not keys:
         return
+    acknowledged, polls = _group_by_key(log.acknowledged), _group_by_key(log.polled)
+    located = _group_by_key(log.sends_with_offsets)
     partitions = {
         key: transactions.PartitionCoverage(
             history,
-            [record for record in (*log.acknowledged, *log.polled) if record.key == key],
+            acknowledged[key] + polls[key],
             [(before, after) for before, after in log.jumps if before.key == key]
-            + [(record, record) for record in log.polled if record.key == key],
+            + [(record, record) for record in polls[key]],
         )
         for key in keys
     }
     for sends in batches:
         for send, poll, bound in transactions.find_torn_writes(
-            history, sends, log.first_polls, log.sends_with_offsets, partitions
+            history, sends, log.first_polls, located, partitions
         ):
             if identify(send) not in polled:
                 sentence = (
@@ -130,6 +132,13 @@ def _find_torn_writes(log: IndexedLog) -> Iterator[Occurrence]:
                     "it committed partially, or was polled before it committed"
                 )
                 yield Occurrence("torn-write", sentence, (send, poll, bound))
+
+
+def _group_by_key(records: Iterable[LogRecord]) -> defaultdict[str, list[LogRecord]]:
+    by_key = defaultdict[str, list[LogRecord]](list)
+    for record in records:
+        by_key[record.key].append(record)
+    return by_key
 
 
 class MissingRecords(NamedTuple):

@@ -42,7 +42,8 @@ def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
 
 def find_nonconsecutive_polls(log: IndexedLog) -> Iterator[Occurrence]:
     """Find consumers that went back, or that skipped a record which some other poll returned."""
-    index = OffsetIndex(log.polled if log.jumps else ())
+    keys = {before.key for before, _ in log.jumps}
+    index = OffsetIndex(poll for poll in log.polled if poll.key in keys)
     for before, after in log.jumps:
         if get_offset(after) <= get_offset(before):
             yield Occurrence("nonmonotonic-poll", _format_move(log, before, after), (before, after))

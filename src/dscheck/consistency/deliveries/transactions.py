@@ -169,7 +169,7 @@ def find_torn_writes(
     history: History,
     sends: Sequence[LogRecord],
     first_polls: Mapping[LogRecord, LogRecord],
-    located: Sequence[LogRecord],
+    located: Mapping[str, Sequence[LogRecord]],
     partitions: Mapping[str, PartitionCoverage],
 ) -> Iterator[tuple[LogRecord, LogRecord, LogRecord]]:
     """Yield each send of a timed-out transaction that is missing although another of its sends was polled.
@@ -191,7 +191,7 @@ def find_torn_writes(
     Args:
         sends: the sends of one transaction, in order.
         first_polls: the first poll of each send that was polled.
-        located: all sends of the history whose offsets are known.
+        located: by partition, all sends whose offsets are known.
         partitions: the coverage of the partitions that are to be examined.
 
     Yields:
@@ -213,9 +213,7 @@ def find_torn_writes(
             for other in sends[index + 1 :]
             if other in first_polls and other.key == send.key
         ]
-        later += [
-            other for other in located if other.key == send.key and history.invoked[other.row] > committed
-        ]
+        later += [other for other in located[send.key] if history.invoked[other.row] > committed]
         low = max([partitions[send.key].find_last_offset_before(int(history.invoked[send.row])), *earlier])
         high = min((record for record in later if record.offset is not None), key=get_offset, default=None)
         if high is not None and partitions[send.key].is_covered(low, get_offset(high)):

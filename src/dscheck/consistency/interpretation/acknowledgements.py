@@ -36,7 +36,7 @@ from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
-from dscheck.histories.values import COMPOUND, NIL, Codes
+from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.key_value import KeyValue
@@ -108,6 +108,8 @@ def normalise_results(
         echoes = _mark_echoes(history, rows, kinds[function])
         result[rows[echoes]] = NIL
         others = rows[~echoes]
+        if kinds[function] is ResultKind.NUMBER:  # only a word changes, so nothing else is decoded
+            others = others[result[others] >= ATOM]
         codes, first, inverse = np.unique(result[others], return_index=True, return_inverse=True)
         values = [history.values.value(code) for code in codes.tolist()]
         result[others] = _encode_meanings(history, values, others[first], function, kinds[function])[inverse]

@@ -114,6 +114,7 @@ _DECLARATIONS: Final = (
         model="set",
         scope=Scope.STRONGER,
         rule=sets.check_all_reads,
+        tolerated=("stale",),
         refutes_linearizability=True,
     ),
     Workload(
@@ -211,7 +212,6 @@ _DECLARATIONS: Final = (
             Signature("cas", ANY.called("[old new]")),
         ),
         sign=signs.has_call("write", "cas"),
-        translate=translations.doubt_initial_nil,
     ),
     Workload(
         name="long-fork",

@@ -11,7 +11,7 @@ If the user names the workload, the stronger level is left out. If they request 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from math import inf
@@ -68,7 +68,8 @@ class WorkloadChecks(HistoryChecks):
         self._scope = Scope.RULE if is_chosen else self._workload.scope
         if self._scope is Scope.RULE and not self._workload.rule:  # so that each level gets a full search
             self._interpretation = interpretation.decide(levels=(*self._rule_levels, *decisions.levels))
-        self._counts: Mapping[str, int] = {}
+        self._finding = Finding()
+        """What the workload's `rule` has found, with the tolerated anomalies."""
         self._is_stronger_stopped = False
 
     def check(self) -> list[LevelResult]:
@@ -90,15 +91,18 @@ class WorkloadChecks(HistoryChecks):
             return tuple(dict.fromkeys((*self._rule_levels, *(name for name, _ in self.requested))))
         default, *violated = super().choose_verdict_levels(results)
         verdict = next(result.verdict for result in results if result.level == default)
+        levels = [default]
         if self._is_stronger_stopped and verdict is Verdict.UNDECIDED:
-            return tuple(dict.fromkeys((*self._rule_levels, *violated)))
-        return (default, *violated)
+            levels = list(self._rule_levels)
+        elif verdict is Verdict.HOLDS:  # an apparent violation of the rule must not be dropped
+            levels += [one.level for one in results if one.level in self._rule_levels and one.question]
+        return tuple(dict.fromkeys((*levels, *violated)))
 
     def summarise_workload(self, results: Sequence[LevelResult]) -> WorkloadResult | None:
         if not self._rule_levels:
             return None
         own = [result for result in results if result.level in self._rule_levels]
-        counts = self._counts
+        counts = self._finding.measures
         # A count of 0 must not come from a check that was cut short, or whose violation is in question.
         if self._workload.count and all(result.verdict is not Verdict.UNDECIDED for result in own):
             counts = self._workload.count(self.history, [one for result in own for one in result.anomalies])
@@ -123,8 +127,8 @@ class WorkloadChecks(HistoryChecks):
         history, start, (level,) = self.history, perf_counter(), self._rule_levels
         if obstacle := self._find_obstacle():
             return [mark_unchecked(level, obstacle)]
-        finding = rule(history)
-        self._counts = finding.measures
+        self._finding = rule(history)
+        finding = self._workload.drop_tolerated(self._finding)
         result = LevelResult(
             level=level,
             verdict=finding.verdict,
@@ -153,8 +157,8 @@ class WorkloadChecks(HistoryChecks):
             return ()
         doubts, name = [], self._workload.name
         for rival in self._recognition.rivals:
-            rule = WORKLOADS[rival].rule
-            if rule and (anomalies := rule(self.history).anomalies):
+            other = WORKLOADS[rival]
+            if other.rule and (anomalies := other.drop_tolerated(other.rule(self.history)).anomalies):
                 reason = f"it passes as the workload {name}, but fails as {rival}, which has the same calls"
                 options = " or with ".join(format_option("workload", one) for one in (name, rival))
                 doubts.append(
@@ -166,11 +170,14 @@ class WorkloadChecks(HistoryChecks):
 
     def _add_stronger(self, own: list[LevelResult]) -> list[LevelResult]:
         """Return the results of the default levels, with those of the rule."""
+        is_whole = not self.history.metadata.is_partial
+        if self._finding.anomalies and self._workload.refutes_linearizability and is_whole:
+            anomalies = tuple(replace(one, name="not linearizable") for one in self._finding.anomalies)
+            return [
+                replace(own[0], level="linearizable", verdict=Verdict.VIOLATED, anomalies=anomalies),
+                *own,
+            ]
         is_violated = any(result.verdict is Verdict.VIOLATED for result in own)
-        if is_violated and self._workload.refutes_linearizability:
-            (rule,) = own
-            anomalies = tuple(replace(one, name="not linearizable") for one in rule.anomalies)
-            return [replace(rule, level="linearizable", anomalies=anomalies, implied_by=rule.level), rule]
         holds = all(result.verdict is Verdict.HOLDS and not result.vacuous for result in own)
         seconds = _STRONGER_SECONDS * max(len(self.history) / _STRONGER_OPERATIONS, 1)
         with WorkLimit.unless_timed(

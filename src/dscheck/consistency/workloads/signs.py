@@ -8,7 +8,7 @@ import numpy as np
 
 from dscheck.consistency.groups import Rows, has_repeats, number_groups, reduce_groups
 from dscheck.consistency.interpretation.function_names import are_writes_adds
-from dscheck.histories.formats.jepsen.draining import DRAIN
+from dscheck.histories.formats.jepsen.draining import mark_drains
 from dscheck.histories.history import APPEND, OK, READ, WRITE, History
 from dscheck.histories.values import NIL
 
@@ -39,11 +39,10 @@ def is_read_during_adds(history: History) -> bool:
 
 
 def is_drained(history: History) -> bool:
-    """Whether the run has drains, and each queue was found empty after its last acknowledged enqueue."""
+    """Whether each queue was drained after its last acknowledged enqueue."""
     is_enqueue = history.calls("enqueue")
-    is_empty = ~is_enqueue & (history.outcome == OK) & (history.result == NIL)
-    drained = history.key[is_empty & _mark_after_all(history, is_enqueue)]
-    return DRAIN in history.functions and bool(np.isin(history.key[is_enqueue], drained).all())
+    drained = history.key[mark_drains(history) & _mark_after_all(history, is_enqueue)]
+    return bool(len(drained) and np.isin(history.key[is_enqueue], drained).all())
 
 
 def _mark_after_all(history: History, updates: Rows) -> Rows:

@@ -7,30 +7,16 @@ from functools import partial
 
 import numpy as np
 
-from dscheck.common.option_names import format_option
 from dscheck.consistency.interpretation.function_names import rename_functions
 from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.formats.jepsen.extra_fields import REBALANCE_LOG, has_extra_fields
-from dscheck.histories.history import OK, Alternative, History
+from dscheck.histories.history import Alternative, History
 from dscheck.histories.values import NIL
 
 
 def rename_writes(history: History) -> History:
     """A `write` inserts a row of its own, so it adds to a set."""
     return rename_functions(history, {"write": "add"}) if "write" in history.functions else history
-
-
-def doubt_initial_nil(history: History) -> History:
-    """Add the reading that independent registers start at 0, as in YugabyteDB's suite, unless one was nil."""
-    results = history.result[history.calls("read") & (history.outcome == OK)]
-    if not history.has_keys or "initial" in history.hints or NIL in results or 0 not in results:
-        return history
-    reading = Alternative(
-        "registers that start at 0, as in some of Jepsen's suites",
-        f"if they do, use {format_option('initial', '0')}; if not, {format_option('model', 'cas-register')}",
-        change=partial(History.with_initial, initial=0),
-    )
-    return with_alternatives(history, reading)
 
 
 def doubt_rebalances(history: History) -> History:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -82,8 +82,10 @@ class Workload:
     """Returns the counts that the workload's checker reports, given the anomalies of those levels."""
     rule: Callable[[History], Finding] | None = None
     """The rule, if it is a level of its own. The finding's `measures` are the counts."""
+    tolerated: tuple[str, ...] = ()
+    """The names of the anomalies that `rule` finds, but that violate only the stronger level."""
     refutes_linearizability: bool = False
-    """Whether no linearizable history violates that level, so that a violation saves the search."""
+    """Whether no linearizable history has any anomaly of `rule`, so that one saves the search."""
 
     @property
     def rule_levels(self) -> tuple[str, ...]:
@@ -93,6 +95,10 @@ class Workload:
     def has_data_type(self) -> bool:
         """Whether other levels than the rule can be checked."""
         return self.rule is None or self.scope is not Scope.RULE
+
+    def drop_tolerated(self, finding: Finding) -> Finding:
+        anomalies = tuple(anomaly for anomaly in finding.anomalies if anomaly.name not in self.tolerated)
+        return replace(finding, anomalies=anomalies)
 
     def find_foreign_call(self, history: History) -> Misfit | None:
         """Return a call whose function or steps the workload lacks."""

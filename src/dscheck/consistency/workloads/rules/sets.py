@@ -49,7 +49,6 @@ def check_all_reads(history: History) -> Finding:
         elements = _Elements(history, adds, reads)
         elements.report(tally)
         tally.counts["stable"] += int(elements.is_stable.sum())
-        tally.counts["stale"] += elements.count_stale()
     tally.counts["never-read"] = tally.counts["attempted"] - tally.counts["stable"] - tally.counts["lost"]
     reason = "" if tally.counts["stable"] else "no last read returned an added element"
     return tally.finish(reason, Remedy.READ_WHEN_SETTLED)
@@ -93,35 +92,35 @@ class _Elements:
         items = np.array(history.values.item_codes(result) if result != NIL else (), np.int64)
         is_present = np.isin(self._codes, items)
         if np.count_nonzero(is_present & self._is_possible) < len(items):
-            distinct, copies = np.unique(items, return_counts=True)
-            self._duplicated |= dict.fromkeys(distinct[copies > 1].tolist(), read)
-            is_expected = np.isin(distinct, self._codes[self._is_possible])
-            self._unexpected |= dict.fromkeys(distinct[~is_expected].tolist(), read)
+            items.sort()
+            self._duplicated |= dict.fromkeys(items[1:][items[1:] == items[:-1]].tolist(), read)
+            is_expected = np.isin(items, self._codes[self._is_possible])
+            self._unexpected |= dict.fromkeys(items[~is_expected].tolist(), read)
         np.minimum(self._known_at, history.returned[read], out=self._known_at, where=is_present)
         self._last_absent[~is_present] = read
         self.is_stable = is_present
 
-    def _mark_missed(self) -> Rows:
-        """Return the elements that were known when a read that lacks them began."""
-        is_late = self._history.invoked[self._last_absent] > self._known_at
-        is_missed: Rows = (self._last_absent != _NO_ROW) & is_late
-        return is_missed
-
-    def count_stale(self) -> int:
-        return int((self._mark_missed() & self.is_stable).sum())
+    def _report_missed(self, tally: Tally, name: str, candidates: Rows, which_read: str) -> None:
+        """Report those of these elements that were known when a read that lacks them began."""
+        history = self._history
+        is_late = history.invoked[self._last_absent] > self._known_at
+        missed = np.flatnonzero(candidates & (self._last_absent != _NO_ROW) & is_late)
+        if not len(missed):
+            return
+        rows, read = np.concatenate([self._adds, self._reads]), self._last_absent[missed[0]]
+        source = rows[history.returned[rows] == self._known_at[missed[0]]][0]
+        sentence = (
+            f"{self._format(self._codes[missed[0]])} was {'read' if source in self._reads else 'added'} by "
+            f"{format_transaction(history, source)}, but {which_read} read, of "
+            f"{format_transaction(history, read)}, lacks it"
+        )
+        tally.report(name, sentence, (source, read), count=len(missed))
 
     def report(self, tally: Tally) -> None:
         history = self._history
         tally.counts["attempted"] += len(self._codes)
-        if len(lost := np.flatnonzero(self._mark_missed() & ~self.is_stable)):
-            rows, read = np.concatenate([self._adds, self._reads]), self._reads[-1]
-            source = rows[history.returned[rows] == self._known_at[lost[0]]][0]
-            sentence = (
-                f"{self._format(self._codes[lost[0]])} was {'read' if source in self._reads else 'added'} by "
-                f"{format_transaction(history, source)}, but the last read, of "
-                f"{format_transaction(history, read)}, lacks it"
-            )
-            tally.report("lost", sentence, (source, read), count=len(lost))
+        self._report_missed(tally, "lost", ~self.is_stable, "the last")
+        self._report_missed(tally, "stale", self.is_stable, "a later")
         if self._duplicated:
             code, read = next(iter(self._duplicated.items()))
             sentence = f"{format_transaction(history, read)} read {self._format(code)} more than once"

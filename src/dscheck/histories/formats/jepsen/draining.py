@@ -24,6 +24,8 @@ from dscheck.histories.values import ATOM, NIL
 
 DRAIN: Final = "drain"
 _DEQUEUE: Final = "dequeue"
+_DRAINS: Final = " drains "
+"""A part of the name of each such process. Converted files store it, so do not change it."""
 _EXHAUSTED: Final = "exhausted"
 """The result of a drain whose dequeues are recorded separately. It becomes just `dequeue() -> nil`."""
 
@@ -54,13 +56,20 @@ def expand_drains(history: History) -> History:
     expanded.function[is_drain[rows] | is_unsuccessful] = list(names).index(_DEQUEUE)
     for row in dequeue_rows:
         process = values.value(int(expanded.process[row]))
-        expanded.process[row] = values.code(f"{process} drains {row}")
+        expanded.process[row] = values.code(f"{process}{_DRAINS}{row}")
     # The copies of a drain still share its positions.
     invoked, returned = positions(expanded.invoked, expanded.returned)
     drained_history = replace(expanded, invoked=invoked, returned=returned, functions=tuple(names))
     # The alternative reading for "not found" refers to rows, so it must be given their new numbers.
     drained_history = move_not_found([history], drained_history, mark_not_found(history)[rows])
     return _doubt_timeouts(drained_history, is_unsuccessful & (expanded.outcome == INFO))
+
+
+def mark_drains(history: History) -> Mask:
+    """Return the last dequeue of each expanded drain, which has found its queue empty."""
+    is_end: Mask = history.calls(_DEQUEUE) & (history.outcome == OK) & (history.result == NIL)
+    is_end[is_end] = [_DRAINS in str(history.values.value(code)) for code in history.process[is_end].tolist()]
+    return is_end
 
 
 def _doubt_timeouts(history: History, timeouts: Mask) -> History:
