@@ -67,6 +67,7 @@ PARTS: Final = {
     "small-histories": Part("verify --logs {logs} --only etcd", "go"),
     "transactions": Part(f"verify.scaling --seed 2 {_only(_TRANSACTIONS)}"),
     "timeouts": Part("verify.scaling --seed 2 --only '/bursts/.*/10000$'"),
+    "jepsen": Part("verify.jepsen"),
     "slips": Part(_detect("explore")),
     "walks": Part("deep"),
     "walks-fixed": Part("deep --fixed --seeds 1 --limit 10"),

@@ -170,6 +170,7 @@ COMMANDS = {
         (0, "verify fresh.csv"),
         (1, "verify fresh.csv stale.csv"),
         (1, "verify skew.edn --consistency serializable"),
+        (1, "verify skew.edn"),
         (3, "verify unread.csv"),
     ],
     "statistics": [(0, "stats fresh.csv stale.csv"), (0, "stats skew.edn")],

@@ -150,6 +150,11 @@ def test_the_manual_stays_short() -> None:
     assert count_words(pages) <= 110_000
 
 
+def test_the_table_of_workloads_is_current() -> None:
+    generator = run_path(str(ROOT / "docs" / "generator" / "workloads.py"))
+    assert generator["render"]() + "\n" in generator["PAGE"].read_text("utf-8"), generator["__doc__"]
+
+
 def test_the_index_links_to_every_page() -> None:
     linked = re.findall(r"\]\(([\w/-]+\.md)", (ROOT / "docs/index.md").read_text("utf-8"))
     assert {ROOT / "docs" / name for name in ["index.md", *linked]} == set(list_files(".md", "docs"))

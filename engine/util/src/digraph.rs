@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+use super::budget::{Budget, StopReason};
 use super::csr::Csr;
 
 pub struct Digraph {
@@ -122,10 +123,10 @@ impl Digraph {
     }
 
     /// Returns short, node-disjoint cycles: at least one unless the graph is acyclic.
-    pub fn find_disjoint_cycles(&self) -> Vec<Vec<u32>> {
+    pub fn find_disjoint_cycles(&self, budget: &Budget) -> Result<Vec<Vec<u32>>, StopReason> {
         let (order, mut in_degrees) = self.kahn_sort();
         if order.len() == self.len() {
-            return Vec::new();
+            return Ok(Vec::new());
         }
         let fallback = self.find_any_cycle(&in_degrees);
         let (mut cycles, mut edge_visits) = (Vec::new(), 0);
@@ -142,8 +143,9 @@ impl Digraph {
                 cycles.push(cycle);
             }
         }
+        budget.tick(edge_visits as u64)?;
         // The edge visits may have run out before a start node on a cycle was tried.
-        if cycles.is_empty() { vec![fallback] } else { cycles }
+        Ok(if cycles.is_empty() { vec![fallback] } else { cycles })
     }
 
     /// Finds a cycle by walking backwards: every node that `kahn_sort` left has a predecessor that it also

@@ -327,7 +327,7 @@ def _matches_balances(reported: Mapping[Any, Any], state: tuple[tuple[Any, Numbe
 
 def _find_account(state: tuple[tuple[Any, Number], ...], account: Any) -> int | None:
     for index, (name, _) in enumerate(state):
-        if same(name, account):
+        if name == account and same(name, account):  # `==` is faster, and rules out most
             return index
     return None
 

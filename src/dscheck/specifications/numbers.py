@@ -64,6 +64,8 @@ Number = int | Fraction | Rounded
 
 def is_number(value: Any) -> bool:
     """Return whether the value is a finite number; bools are not numbers."""
+    if type(value) is int:
+        return True
     if isinstance(value, Decimal):
         return value.is_finite() and abs(value.adjusted()) < _MAX_DIGITS
     if isinstance(value, float):

@@ -125,7 +125,7 @@ pub fn find_disjoint_cycles(
     let mut cycles: Vec<Vec<u32>> =
         edges.iter().filter(|&&(_, after)| after == 0).map(|&(before, _)| vec![before, 0]).collect();
     if cycles.is_empty() {
-        cycles = Digraph::new(node_count, &edges).find_disjoint_cycles();
+        cycles = Digraph::new(node_count, &edges).find_disjoint_cycles(budget)?;
     }
     witness::explain_cycles(facts, level, base, budget, &cycles)
 }
