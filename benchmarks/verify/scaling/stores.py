@@ -292,6 +292,10 @@ class Deque(Queue):
 
 
 class DrainedQueue(Queue):
+    def apply(self, request: Request, call: Call) -> Any:
+        is_unacknowledged = request.function in self.takes and call.end is None
+        return None if is_unacknowledged else super().apply(request, call)
+
     def list_final_reads(self) -> Iterator[Request]:
         return iter([Request("dequeue")] * (len(self.elements) + 1))
 

@@ -88,9 +88,7 @@ FAULT: Final = Option(
     metavar="FAULT",
     is_repeatable=True,
 )
-WORKLOAD: Final = Option(
-    "Workload", "text", "The workload: a name, or a file such as ./mine.py.", flags=("--workload",)
-)
+WORKLOAD: Final = Option("Workload", "text", "The name of the workload.", flags=("--workload",))
 DURATION: Final = Option(
     "Runs", "duration", "Duration of a run, before its recovery, such as 10s or 5m.", flags=("--for",)
 )

@@ -22,6 +22,7 @@ from dscheck.common.shared_options import (
     MEMORY,
     STRICT,
     TIME,
+    WORKLOAD,
 )
 from dscheck.histories.reading import Source
 from dscheck.specifications.specification import Specification
@@ -38,11 +39,10 @@ class Request:
     ] = ()
     workload: Annotated[
         str | None,
-        Option(
-            "Checks",
-            "text",
-            "A workload of Jepsen or Maelstrom, such as bank or set-full. Only the rule of its own checker "
-            "is then checked, and any level that you request.",
+        WORKLOAD.adapt(
+            "It is one of Jepsen's or Maelstrom's, such as bank or set-full. Only its own rule is then "
+            "checked, and any level that you request.",
+            section="Checks",
             metavar="NAME",
         ),
     ] = None

@@ -245,6 +245,8 @@ class Verification(Outcome):
         workload, subject = self.workload, self.history.name
         if workload and workload.verdict is Verdict.HOLDS and self.verdict is Verdict.VIOLATED:
             subject += f" satisfies the rule of the {workload.name} workload, but"
+        elif workload and not set(self._explained_levels) & set(self.requested_levels):
+            subject += f" violates the rule of the {workload.name} workload, and"
         return f"{subject} {self._predicate}"
 
     @property
@@ -306,12 +308,13 @@ class Verification(Outcome):
         groups = group_anomalies(self.level_results, self._explained_levels)
         levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
-            Facts(self.workload.list_facts(self.verdict) if self.workload else []),
             self._show_anomalies(groups, verbose=verbose),
             Figure(lambda: "", [Preformatted(levels)]),  # a page draws the levels at its end
             Facts([*self._list_events(groups), *self._list_facts(verbose=verbose), *self._list_next_steps()]),
             Figure(lambda: page.render_levels(self.level_results, self.requested_levels)),
         ]
+        if self.workload:
+            blocks.insert(0, Facts(self.workload.list_facts(self.verdict)))
         return Report(self.sentence(), self.verdict, blocks, subtitle="; ".join(self.remarks))
 
     def _show_anomalies(self, groups: Sequence[AnomalyGroup], *, verbose: bool) -> Figure:

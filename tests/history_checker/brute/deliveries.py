@@ -28,8 +28,7 @@ def check_guarantees(history: History) -> dict[str, bool]:
         if operation.function == "dequeue" and operation.outcome == "ok"
     )
     del taken[None]
-    unseen = sum(operation.function == "dequeue" and operation.outcome == "info" for operation in operations)
-    return {"at-least-once": (certain - taken).total() <= unseen, "at-most-once": not taken - sent}
+    return {"at-least-once": not certain - taken, "at-most-once": not taken - sent}
 
 
 def find_dirty_reads(history: History) -> set[str]:

@@ -63,6 +63,14 @@ def test_every_result_has_a_page(tmp_path, workload, anomaly):
     assert result.to_json()["workload"]["verdict"] == str(result.verdict)
 
 
+@pytest.mark.sampled(5)
+@pytest.mark.parametrize("key", ["k", [0, 1]])
+@pytest.mark.parametrize("form", ["edn", "txt"])
+@pytest.mark.parametrize("workload", RUNS)
+def test_a_key_may_have_any_type(tmp_path, workload, form, key):
+    assert_result(verify(save(tmp_path, under_key(key, list_calls(workload)), form)), workload, "")
+
+
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 @pytest.mark.parametrize("workload", RUNS)

@@ -76,6 +76,35 @@ def test_a_drain_that_timed_out_may_have_taken_anything(tmp_path, drained, verdi
     assert verify(save(tmp_path, calls)).verdict is verdict
 
 
+def test_a_queue_whose_only_drain_timed_out_is_undecided(tmp_path):
+    calls = [Call("enqueue", 1), Call("enqueue", 2), Call("dequeue", None, 1), Call("drain", type="info")]
+    assert verify(save(tmp_path, calls)).verdict is UNDECIDED
+
+
+def test_an_undecided_rule_gives_a_warning(tmp_path):
+    file = save(tmp_path, under_key(0, [Call("add", 1), read([1])]) + under_key(1, [Call("add", 1)]))
+    assert "own rule is undecided: no read began after" in str(verify(file))
+    assert (verify(file).verdict, verify(file, strict=True).verdict) == (HOLDS, UNDECIDED)
+
+
+def test_a_result_of_nil_does_not_pass(tmp_path):
+    result = verify(save(tmp_path, [*list_calls("bank"), read(None)]))
+    assert "violates the rule of the bank workload, and is not strict-serializable" in result.sentence()
+    ids = [*list_calls("unique-ids"), Call("generate"), Call("generate")]
+    assert verify(save(tmp_path, ids)).verdict is UNDECIDED
+
+
+def test_a_row_is_lost_although_another_has_its_value(tmp_path):
+    calls = [Call("add", None, {"val": 1, "sts": 9}), *list_calls("monotonic-rows")]
+    assert verify(save(tmp_path, calls)).workload.counts["lost"] == 1
+
+
+@pytest.mark.parametrize(("actual", "named"), [("causal-reverse", "register"), ("sequential", "set")])
+def test_a_workload_of_another_type_is_refused(tmp_path, actual, named):
+    with pytest.raises(DscheckError, match=f"calls of the workload {actual}"):
+        verify(save(tmp_path, list_calls(actual)), workload=named)
+
+
 def test_a_queue_may_deliver_twice(tmp_path):
     result = verify(save(tmp_path, [Call("enqueue", 1), Call("drain", None, [1, 1])]), workload="queue")
     assert (result.verdict, result.workload.counts["duplicated"]) == (HOLDS, 1)

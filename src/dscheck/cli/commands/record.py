@@ -208,7 +208,7 @@ _OPTIONS: Final = (
     ),
     derive_option(
         "name",
-        WORKLOAD.adapt(
+        WORKLOAD.adapt("It may be a file, such as ./mine.py.").adapt(
             "Among the names are append, bank, queue and lock; an unknown one prints the list.",
             default_text="append, cas, queue, log or conditional-writes, depending on the system",
         ),

@@ -82,7 +82,12 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     metavar="STEP",
     help="Stop in pdb at the first line of this step.",
 )
-@derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
+@derive_option(
+    "workload",
+    WORKLOAD.adapt(
+        "It replaces the saved one, and may be a file such as ./mine.py.", section="Simulated runs"
+    ),
+)
 @derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
 @derive_option("consistency", CONSISTENCY.adapt("It is only for a run in real time.", section="Replay"))
 @_outputs

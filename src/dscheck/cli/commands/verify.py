@@ -50,7 +50,9 @@ from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 if TYPE_CHECKING:
     from dscheck.consistency.out_of_core import plan as out_of_core
+    from dscheck.consistency.workloads import recognition
 else:
+    recognition = LazyModule("dscheck.consistency.workloads.recognition")
     out_of_core = LazyModule("dscheck.consistency.out_of_core.plan")
 
 _outputs: Final = Outputs(
@@ -198,6 +200,11 @@ def _build_request(options: dict[str, Any]) -> Request:
     request = from_arguments(Request, options, consistency=levels, reader_options=reader_options)
     if isinstance(request.model, str):
         _check_model(request.model)
+    if request.workload is not None:
+        try:
+            recognition.resolve_workload(request.workload)
+        except DscheckError as error:
+            raise click.BadParameter(str(error), param_hint="--workload") from error
     if request.memory is None and not request.is_partitioned:
         # The command enforces the default memory limit even for a small file, unlike the function `verify`.
         return replace(request, memory=default_memory_to_check())

@@ -34,8 +34,8 @@ class RegisterType(DataType):
         return initial_candidates.find_for_registers(history, specification)
 
     def list_look_alikes(self, history: History) -> list[str]:
-        """Independent registers start at 0 in some of Jepsen's suites. A read of nil rules that out."""
-        if not (history.is_from_jepsen and history.has_keys) or history.metadata.initial is not None:
+        """Registers start at 0 in some of Jepsen's suites. A read of nil rules that out."""
+        if not history.is_from_jepsen or history.metadata.initial is not None:
             return []
         results = history.result[history.calls("read") & (history.outcome == OK)]
         return [f"{self.specification.name}:initial=0"] if 0 in results and NIL not in results else []

@@ -1,5 +1,9 @@
 """Delivery guarantees of queues and logs: detection of lost, duplicated and reordered messages.
 
+A search for a linearization of a drained queue is exponential, and would not say what was lost. So these
+levels are checked by counting. An ack that names no element may settle any open delivery of its consumer;
+whether all messages can then have been acknowledged is a problem of maximum flow.
+
     check           turns the findings of the two checkers into a result for each level
     queues          the checker of queues, which uses:
     queue_calls     indexes the puts and the takes

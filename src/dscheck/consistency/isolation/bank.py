@@ -30,6 +30,7 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS, LEVELS
 from dscheck.consistency.level_result import (
@@ -233,19 +234,19 @@ def _fill_omitted_accounts(history: History, balances: _Balances) -> _Balances:
 
 
 def _find_unexpected_account(history: History, balances: _Balances) -> Anomaly | None:
-    """Find an account that most reads of the whole bank lack, although no transfer can have opened it."""
+    """Find an account that half of the reads or more lack, although no transfer can have opened it."""
     arguments = np.unique(history.argument[history.calls("transfer") & (history.outcome != FAIL)]).tolist()
     named = {account for code in arguments for account in parse_transfer(history.values.value(code))[:2]}
     counts = Counter(account for value in balances.values() for account in value)
     rare = [
-        one for one, count in counts.items() if 2 * count < len(balances) and account_name(one) not in named
+        one for one, count in counts.items() if 2 * count <= len(balances) and account_name(one) not in named
     ]
     if not (named and rare):
         return None
     rows = [row for row, value in balances.items() if any(account in value for account in rare)]
     account = next(account for account in rare if account in balances[rows[0]])
     sentence = (
-        f"{format_transaction(history, rows[0])} read an account {format_value(account)}, which most reads "
+        f"{format_transaction(history, rows[0])} read an account {format_value(account)}, which other reads "
         "lack, and no transfer can have opened."
     )
     witness = Witness(operations=(rows[0],), sentence=sentence)
@@ -363,6 +364,9 @@ def _find_negative_balance(history: History, balances: _Balances) -> Anomaly | N
     reader = format_transaction(history, row)
     sentence = f"{reader} read a balance of {amount:,} in account {format_value(account)}."
     witness = Witness(operations=(row,), sentence=sentence, minimal=True)
+    if history.is_from_jepsen:
+        option = format_option("consistency", "constant-total")
+        witness = replace(witness, details=(f"if the test has :negative-balances?, use only {option}",))
     return Anomaly(
         name="negative balance", everyday="overdrawn", witness=witness, key=account, count=len(negative)
     )

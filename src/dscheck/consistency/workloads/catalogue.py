@@ -5,8 +5,9 @@ A history is taken for the first workload that it fits. The manual's table is ge
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
+from dscheck.common.lazy import LazyModule
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.workloads import signs, translations
 from dscheck.consistency.workloads.counts import count_anomalies, count_ids
@@ -23,20 +24,33 @@ from dscheck.consistency.workloads.forms import (
     pair,
     with_numbers,
 )
-from dscheck.consistency.workloads.rules import (
-    causal,
-    counters,
-    inserts,
-    long_forks,
-    monotonic,
-    monotonic_rows,
-    queues,
-    sequential,
-    sets,
-)
 from dscheck.consistency.workloads.versioned_register import VersionedRegister
 from dscheck.consistency.workloads.workload import Scope, Signature, Workload
 from dscheck.histories.history import APPEND, READ, WRITE
+
+# A rule is imported only when it runs, so the declarations call it through a lambda.
+if TYPE_CHECKING:
+    from dscheck.consistency.workloads.rules import (
+        causal,
+        counters,
+        inserts,
+        long_forks,
+        monotonic,
+        monotonic_rows,
+        queues,
+        sequential,
+        sets,
+    )
+else:
+    causal = LazyModule("dscheck.consistency.workloads.rules.causal")
+    counters = LazyModule("dscheck.consistency.workloads.rules.counters")
+    inserts = LazyModule("dscheck.consistency.workloads.rules.inserts")
+    long_forks = LazyModule("dscheck.consistency.workloads.rules.long_forks")
+    monotonic = LazyModule("dscheck.consistency.workloads.rules.monotonic")
+    monotonic_rows = LazyModule("dscheck.consistency.workloads.rules.monotonic_rows")
+    queues = LazyModule("dscheck.consistency.workloads.rules.queues")
+    sequential = LazyModule("dscheck.consistency.workloads.rules.sequential")
+    sets = LazyModule("dscheck.consistency.workloads.rules.sets")
 
 READ_ALL: Final = Signature("read", result=COLLECTION.or_nil())
 _SET_CALLS: Final = (READ_ALL, Signature("add", ANY, NOTHING), Signature("write", SCALAR, NOTHING))
@@ -52,6 +66,7 @@ _DECLARATIONS: Final = (
         summary="All reads have the same total, and no balance is nil or negative.",
         calls=(Signature("read", result=ANY.called("balances")), Signature("transfer", ANY)),
         sign=signs.has_call("transfer"),
+        translate=translations.fill_nil_reads,
         splits_keys=True,
         scope=Scope.STRONGER,
         levels=BANK_LEVELS,
@@ -73,7 +88,7 @@ _DECLARATIONS: Final = (
         ),
         sign=signs.has_subkey_reads,
         scope=Scope.RULE,
-        rule=sequential.check,
+        rule=lambda history: sequential.check(history),
     ),
     Workload(
         name="causal-reverse",
@@ -92,7 +107,7 @@ _DECLARATIONS: Final = (
         calls=(Signature("add", result=_ROW), Signature("read", result=list_of(_ROW.called("row")))),
         sign=signs.has_result("add"),
         scope=Scope.RULE,
-        rule=monotonic_rows.check,
+        rule=lambda history: monotonic_rows.check(history),
     ),
     Workload(
         name="set",
@@ -102,7 +117,7 @@ _DECLARATIONS: Final = (
         translate=translations.rename_writes,
         model="set",
         scope=Scope.STRONGER,
-        rule=sets.check_final_read,
+        rule=lambda history: sets.check_final_read(history),
         refutes_linearizability=True,
     ),
     Workload(
@@ -113,7 +128,7 @@ _DECLARATIONS: Final = (
         translate=translations.rename_writes,
         model="set",
         scope=Scope.STRONGER,
-        rule=sets.check_all_reads,
+        rule=lambda history: sets.check_all_reads(history),
         tolerated=("stale",),
         refutes_linearizability=True,
     ),
@@ -124,7 +139,7 @@ _DECLARATIONS: Final = (
         sign=signs.is_added_and_read,
         model="counter",
         scope=Scope.STRONGER,
-        rule=counters.check,
+        rule=lambda history: counters.check(history),
         refutes_linearizability=True,
     ),
     Workload(
@@ -137,12 +152,13 @@ _DECLARATIONS: Final = (
         ),
         sign=signs.is_drained,
         scope=Scope.STRONGER,
-        rule=queues.check,
+        rule=lambda history: queues.check(history),
     ),
     Workload(
         name="unique-ids",
         summary="No id is returned twice.",
         calls=(Signature("generate", result=ANY),),
+        translate=translations.doubt_nil_ids,
         count=count_ids,
     ),
     Workload(
@@ -159,7 +175,7 @@ _DECLARATIONS: Final = (
         ),
         sign=signs.has_increments_by_key,
         scope=Scope.RULE,
-        rule=monotonic.check,
+        rule=lambda history: monotonic.check(history),
     ),
     Workload(
         name="causal",
@@ -171,7 +187,7 @@ _DECLARATIONS: Final = (
         ),
         sign=signs.has_call("read-init"),
         scope=Scope.RULE,
-        rule=causal.check,
+        rule=lambda history: causal.check(history),
     ),
     Workload(
         name="g2",
@@ -182,7 +198,7 @@ _DECLARATIONS: Final = (
         ),
         sign=signs.has_competing_inserts,
         scope=Scope.RULE,
-        rule=inserts.check,
+        rule=lambda history: inserts.check(history),
     ),
     Workload(
         name="upsert",
@@ -190,7 +206,7 @@ _DECLARATIONS: Final = (
         calls=(Signature("upsert"), READ_ALL),
         sign=signs.has_call("upsert"),
         scope=Scope.RULE,
-        rule=inserts.check,
+        rule=lambda history: inserts.check(history),
     ),
     Workload(
         name="versioned-register",
@@ -220,7 +236,7 @@ _DECLARATIONS: Final = (
         steps=(READ, WRITE),
         sign=signs.has_single_writes,
         scope=Scope.STRONGER,
-        rule=long_forks.check,
+        rule=lambda history: long_forks.check(history),
     ),
     Workload(
         name="append",

@@ -4,7 +4,7 @@
     violated     anything                    violated
     holds        decided                     that of the stronger level
     holds        stopped by the work limit   holds, for the rule alone, and with a warning
-    undecided    has no work limit           that of the stronger level
+    undecided    has no work limit           that of the stronger level, with a warning
 
 If the user names the workload, the stronger level is left out. If they request levels, those are checked.
 """
@@ -29,6 +29,7 @@ from dscheck.consistency.groups import Rows, list_groups
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
+    NOT_FALSIFIABLE,
     Finding,
     LevelResult,
     format_extent,
@@ -193,6 +194,10 @@ class WorkloadChecks(HistoryChecks):
                 f"longer with {format_option('time')}, or check only the rule with "
                 f"{format_option('workload', self._workload.name)}"
             )
+            results[level] = replace(stronger, warnings=(*stronger.warnings, warning))
+        elif stronger.verdict is Verdict.HOLDS and not (holds or is_violated or self._find_obstacle()):
+            reasons = filter(None, (result.undecided_reason or result.untested_reason for result in own))
+            warning = f"the workload's own rule is undecided: {next(reasons, NOT_FALSIFIABLE)}"
             results[level] = replace(stronger, warnings=(*stronger.warnings, warning))
         results |= {result.level: result for result in own}
         return list(results.values())

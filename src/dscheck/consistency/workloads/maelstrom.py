@@ -12,7 +12,7 @@ reader found the workload: in a file such as "jepsen.log", in the name of the "f
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -20,26 +20,36 @@ from dscheck.common.account import Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.consistency.definitions import isolation_levels
+from dscheck.consistency.level_result import Anomaly
 from dscheck.consistency.workloads.catalogue import JEPSEN_WORKLOADS, READ_ALL
 from dscheck.consistency.workloads.forms import ANY
-from dscheck.consistency.workloads.rules import sets
 from dscheck.consistency.workloads.workload import Scope, Signature, Workload
 from dscheck.histories.history import History
 
 PREFIX: Final = "maelstrom-"
 
 
+def _count_elements(history: History, anomalies: Sequence[Anomaly]) -> Mapping[str, int]:
+    rule = JEPSEN_WORKLOADS["set-full"].rule
+    assert rule is not None
+    return rule(history).measures
+
+
 def _declare(name: str, like: str, *levels: str, **changes: Any) -> Workload:
     """Declare a workload with the calls of one of Jepsen's. Without levels, the run's options give them."""
     own: dict[str, Any] = {"name": PREFIX + name, "summary": "", "scope": Scope.RULE, "levels": levels}
-    return replace(JEPSEN_WORKLOADS[like], rule=None, translate=None, **(own | changes))
+    return replace(JEPSEN_WORKLOADS[like], rule=None, **(own | changes))
 
 
 _DECLARATIONS: Final = (
     _declare(
-        "broadcast", "set-full", "lossless", calls=(READ_ALL, Signature("broadcast", ANY)), count=sets.count
+        "broadcast",
+        "set-full",
+        "lossless",
+        calls=(READ_ALL, Signature("broadcast", ANY)),
+        count=_count_elements,
     ),
-    _declare("g-set", "set-full", "lossless", count=sets.count),
+    _declare("g-set", "set-full", "lossless", count=_count_elements),
     _declare("g-counter", "counter", "convergent"),
     _declare("pn-counter", "counter", "convergent"),
     _declare("unique-ids", "unique-ids", "linearizable"),

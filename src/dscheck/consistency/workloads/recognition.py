@@ -108,6 +108,7 @@ def require_fit(history: History, name: str) -> Recognition:
     if not len(history):
         return Recognition(name, is_named=True)
     if fitting := list(matcher.iter_fitting(workload)):
+        _refuse_other_type(history, workload)
         best = next(filter(workload.sign, fitting), fitting[0])
         return Recognition(name, has_pairs=best is not history, is_named=True)
     misfit = workload.find_foreign_call(history) or workload.find_wrong_form(history)
@@ -118,6 +119,17 @@ def require_fit(history: History, name: str) -> Recognition:
         f"this {function} does not fit the workload {name}, which has {misfit.expected}",
         fix=f"leave {format_option('workload')} out, or rename functions with {format_option('functions')}",
     )
+
+
+def _refuse_other_type(history: History, workload: Workload) -> None:
+    """Loose forms, such as a register's, also fit calls that a more specific workload explains."""
+    if (found := recognise(history)) is None or found.name == workload.name:
+        return
+    if not found.workload.has_data_type or found.workload.model not in (None, workload.model):
+        raise DscheckError(
+            f"{history.name} has the calls of the workload {found.name}, which {workload.name} would "
+            f"misread: leave {format_option('workload')} out, or use {format_option('model')}"
+        )
 
 
 class _Matcher:

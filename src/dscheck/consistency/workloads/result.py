@@ -50,7 +50,7 @@ class WorkloadResult:
             facts.append(
                 Fact("counts", ", ".join(f"{count:,} {name}" for name, count in self.counts.items()))
             )
-        if self.stronger_level and self.verdict is Verdict.HOLDS and overall is not Verdict.HOLDS:
+        if self.stronger_level and self.verdict is not Verdict.VIOLATED and overall is not Verdict.HOLDS:
             option = format_option("workload", self.name)
             advice = (
                 f"{self.stronger_level} requires more than this rule; to check only the rule, use {option}"

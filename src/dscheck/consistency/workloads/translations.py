@@ -8,15 +8,36 @@ from functools import partial
 import numpy as np
 
 from dscheck.consistency.interpretation.function_names import rename_functions
+from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.formats.jepsen.extra_fields import REBALANCE_LOG, has_extra_fields
-from dscheck.histories.history import Alternative, History
+from dscheck.histories.history import OK, Alternative, History
 from dscheck.histories.values import NIL
 
 
 def rename_writes(history: History) -> History:
     """A `write` inserts a row of its own, so it adds to a set."""
     return rename_functions(history, {"write": "add"}) if "write" in history.functions else history
+
+
+def fill_nil_reads(history: History) -> History:
+    """A bank's read of nil has found no account, so its total is 0."""
+    is_nil = history.calls("read") & (history.outcome == OK) & (history.result == NIL)
+    if not is_nil.any():
+        return history
+    return replace(history, result=np.where(is_nil, history.values.code({}), history.result))
+
+
+def doubt_nil_ids(history: History) -> History:
+    """For the data type, nil is an id that was not recorded. For Jepsen, it is an id like any other."""
+    count = int(((history.outcome == OK) & (history.result == NIL)).sum())
+    if count < 2:
+        return history
+    remedy = "record each id, or the type :fail if a call got none"
+    doubt = count_omission(
+        count, "id", "nil, which Jepsen counts as a duplicate", remedy=remedy, may_hide=True
+    )
+    return with_account(history, left_out=[doubt], warn=False)
 
 
 def doubt_rebalances(history: History) -> History:

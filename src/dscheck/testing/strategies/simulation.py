@@ -111,7 +111,9 @@ class Simulation:
         for _ in range(request.handling.effects - 1):
             repeated = list_responses(self.specification, state, call)
             state = repeated[0].next_state if repeated else state
-        if request.handling.effects:
+        # A total-queue keeps an element until a client has received it.
+        is_unreceived = request.function == "dequeue" and request.handling.outcome == INFO
+        if request.handling.effects and not (is_unreceived and self.specification.name == "total-queue"):
             states.append(state)
         idle_since = self._complete_last_operation(request.client)
         self._last_operation_index[request.client] = len(self.operations)

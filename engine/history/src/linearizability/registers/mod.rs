@@ -17,6 +17,8 @@
 //! occupies the whole zone, which is called *forward*. Otherwise the block can take effect at any one point
 //! of the zone, which is called *backward*.
 //!
+//! A write that timed out happened if its value was read, and is otherwise dropped.
+//!
 //! `blocks` computes the zones, and `zones` looks for two that conflict.
 
 mod blocks;

@@ -29,8 +29,9 @@
 //! * A configuration is dropped if another can do all that it can (see `configurations`).
 //!
 //! The relaxed sweep also joins configurations, so that their number no longer grows with the subsets of
-//! optional operations and of blind writes. If it is left without a configuration, the exact sweep would be
-//! too.
+//! optional operations and of blind writes. And it lets a call that timed out three times take effect any
+//! number of times. Both only add linearizations, so if it is left without a configuration, the exact sweep
+//! would be too.
 
 use dscheck_util::bit_set::FixedBitSet;
 

@@ -143,27 +143,22 @@ fn parse_payload<S: Syntax>(
     expected: MicroOps,
 ) -> Result<Payload, ReadError> {
     let require_txn = expected == MicroOps::Required;
-    if options.jepsen && expected != MicroOps::Never {
-        let keyed = match slot {
-            FieldValue::Code(code) => unwrap_independent_key(recorder, options, code, require_txn),
-            _ => None,
-        };
-        if let Some(payload) = keyed {
-            return Ok(payload);
-        }
-    }
+    let may_have_key = options.jepsen && expected != MicroOps::Never;
+    let unwrap = |recorder: &mut Recorder, code: i64| {
+        if may_have_key { unwrap_independent_key(recorder, options, code, require_txn) } else { None }
+    };
     match slot {
         FieldValue::Nothing => Ok(Payload::Nothing),
         FieldValue::Code(code) if require_txn && code != NIL => {
-            // Any list of lists is `Deferred`, so the only valid transaction here is the empty one.
+            // Any list of lists is `Deferred`, so a transaction here is empty, or has a key.
             if recorder.columns.pool.items_of(code, Kind::List) == Some(&[]) {
                 recorder.micro_ops.clear();
                 return Ok(Payload::Micros);
             }
             let message = "a transaction is a list of micro-operations, such as [[\"r\", \"x\", 1]]";
-            Err(ReadError::at(text.at, message))
+            unwrap(recorder, code).ok_or_else(|| ReadError::at(text.at, message))
         }
-        FieldValue::Code(code) => Ok(Payload::Code(code)),
+        FieldValue::Code(code) => Ok(unwrap(recorder, code).unwrap_or(Payload::Code(code))),
         FieldValue::Invalid(begin) => {
             // The map is no note, so parse the form again to get its error.
             text.at = begin;
@@ -171,11 +166,20 @@ fn parse_payload<S: Syntax>(
         }
         FieldValue::Deferred(begin) => {
             text.at = begin;
-            if expected != MicroOps::Never && parse_micro_ops::<S>(text, recorder, options, require_txn)? {
+            let parsed = match expected {
+                MicroOps::Never => Ok(false),
+                _ => parse_micro_ops::<S>(text, recorder, options, require_txn),
+            };
+            if matches!(parsed, Ok(true)) {
                 return Ok(Payload::Micros);
             }
             text.at = begin;
-            Ok(Payload::Code(S::value(text, &mut recorder.columns.pool, 1)?))
+            let code = S::value(text, &mut recorder.columns.pool, 1)?;
+            // The first list may be an independent key, and no micro-operation.
+            match unwrap(recorder, code) {
+                Some(payload) => Ok(payload),
+                None => parsed.map(|_| Payload::Code(code)),
+            }
         }
     }
 }

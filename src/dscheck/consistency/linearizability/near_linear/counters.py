@@ -6,8 +6,12 @@
     4-5   bob      add(1)
     6-7   bob      read() -> 5      after the first read and add(1), it must be at least 6
 
+A result is at least an earlier result, plus the increments that certainly came between the two calls, less
+the decrements that may have. The upper bound is symmetric, and one pass checks both.
+
 Such bounds can only refute. If they are met and the counter only grows, `_OrderSearch` looks for a
-linearization. The problem includes subset sum, so what remains is left to the general search.
+linearization: the results must ascend, and it fills each gap between them with updates. The problem includes
+subset sum, so what remains is left to the general search.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """Weak consistency levels of replicated sets, based on which additions are visible to each read.
 
+A set could be checked as one register for each element, but that could never show a violation of monotonic
+writes. Instead, the changes that each read must show are computed as a least fixed point.
+
     check          the entry point
     changes        the representation of changes and reads as bit sets
     extraction     builds it from a history

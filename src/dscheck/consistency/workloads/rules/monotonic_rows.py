@@ -39,10 +39,14 @@ def check(history: History) -> Finding:
 def _check_read(history: History, tally: Tally, read: int, adds: Codes) -> None:
     table, reader = history.operation(read).result, f"the final read of {format_transaction(history, read)}"
     copies = Counter(record["val"] for record in table)
+    present = {(record["val"], record["sts"]) for record in table}
     for add in adds.tolist():
-        value = history.values.value(int(history.result[add]))["val"]
-        if value not in copies:
-            sentence = f"{format_transaction(history, add)} added the value {value}, but {reader} lacks it"
+        added = history.values.value(int(history.result[add]))
+        value = added["val"]
+        if (value, added["sts"]) not in present:
+            sentence = (
+                f"{format_transaction(history, add)} added the value {value}, but {reader} lacks its row"
+            )
             tally.report("lost", sentence, (add, read))
     for value, count in copies.items():
         if count > 1:

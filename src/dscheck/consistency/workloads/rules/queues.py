@@ -3,19 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
 
-from dscheck.common.lazy import LazyModule
+from dscheck.consistency.deliveries import queues
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
-
-if TYPE_CHECKING:
-    from dscheck.consistency.deliveries import queues
-else:
-    queues = LazyModule("dscheck.consistency.deliveries.queues")
 
 
 def check(history: History) -> Finding:

@@ -11,14 +11,13 @@ As in CockroachDB's suite, no read may have an element twice, or one whose add f
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from typing import Final
 
 import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.groups import Rows, list_groups
-from dscheck.consistency.level_result import Anomaly, Finding
+from dscheck.consistency.level_result import Finding
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.consistency.reasons import Remedy
 from dscheck.consistency.workloads.rules.tally import Tally
@@ -54,10 +53,6 @@ def check_all_reads(history: History) -> Finding:
     return tally.finish(reason, Remedy.READ_WHEN_SETTLED)
 
 
-def count(history: History, anomalies: Sequence[Anomaly]) -> Mapping[str, int]:
-    return check_all_reads(history).measures
-
-
 def _list_sets(history: History) -> list[tuple[Codes, Codes]]:
     """Return the rows of the adds and of the successful reads of each key."""
     is_add = ~history.calls("read")
@@ -89,13 +84,15 @@ class _Elements:
     def _add_read(self, read: int) -> None:
         history = self._history
         result = int(history.result[read])
-        items = np.array(history.values.item_codes(result) if result != NIL else (), np.int64)
-        is_present = np.isin(self._codes, items)
-        if np.count_nonzero(is_present & self._is_possible) < len(items):
-            items.sort()
-            self._duplicated |= dict.fromkeys(items[1:][items[1:] == items[:-1]].tolist(), read)
-            is_expected = np.isin(items, self._codes[self._is_possible])
-            self._unexpected |= dict.fromkeys(items[~is_expected].tolist(), read)
+        items = np.sort(np.array(history.values.item_codes(result) if result != NIL else (), np.int64))
+        places = np.searchsorted(self._codes, items)
+        is_expected = places < len(self._codes)
+        is_expected[is_expected] = self._codes[places[is_expected]] == items[is_expected]
+        is_present = np.zeros(len(self._codes), np.bool_)
+        is_present[places[is_expected]] = True
+        is_expected[is_expected] = self._is_possible[places[is_expected]]
+        self._duplicated |= dict.fromkeys(items[1:][items[1:] == items[:-1]].tolist(), read)
+        self._unexpected |= dict.fromkeys(items[~is_expected].tolist(), read)
         np.minimum(self._known_at, history.returned[read], out=self._known_at, where=is_present)
         self._last_absent[~is_present] = read
         self.is_stable = is_present

@@ -16,6 +16,7 @@ from typing import Final
 
 import numpy as np
 
+from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import Mask, with_alternatives
 from dscheck.histories.building import positions
 from dscheck.histories.history import INFO, OK, Alternative, History, renumber_positions, select_rows
@@ -73,7 +74,7 @@ def mark_drains(history: History) -> Mask:
 
 
 def _doubt_timeouts(history: History, timeouts: Mask) -> History:
-    """A drain that timed out may have removed any elements, which excuses a queue that lacks some."""
+    """A drain that timed out may have removed any elements, so a queue that lacks some is undecided."""
     is_affected = np.isin(history.key, history.key[timeouts]) & (history.outcome == OK)
     puts, takes = is_affected & ~history.calls(_DEQUEUE), is_affected & history.calls(_DEQUEUE)
     missing = Counter(zip(history.key[puts].tolist(), history.argument[puts].tolist(), strict=True))
@@ -82,4 +83,6 @@ def _doubt_timeouts(history: History, timeouts: Mask) -> History:
         return history
     cause = "a drain that timed out, and may have removed any elements"
     remedy = "record each dequeue of a drain as a call of its own"
+    doubt = count_omission(int(timeouts.sum()), "drain", "timed out", remedy=remedy, may_hide=True)
+    history = with_account(history, left_out=[doubt], warn=False)
     return with_alternatives(history, Alternative(cause, remedy, frozenset(key for key, _ in missing)))
