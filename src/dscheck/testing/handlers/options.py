@@ -68,5 +68,5 @@ class InterleavingOptions:
 def parse_replay(text: str) -> Replay:
     if not (match := re.fullmatch(r"(?:default|\d+:\d+(?: \d+:\d+)*)(?: seed (\d+))?", str(text))):
         raise TypeError(f'replay must be copied from a report, as in replay="3:1 7:2", and not be {text!r}')
-    schedule = tuple((int(index), int(option)) for index, option in re.findall(r"(\d+):(\d+)", text))
+    schedule = tuple((int(index), int(option)) for index, option in re.findall(r"\b(\d+):(\d+)", text))
     return Replay(schedule, int(match[1] or 0))

@@ -39,7 +39,7 @@ TRANSACTION_END: Final = re.compile(
 )
 """The only statements that can commit an open transaction, or end it, in PostgreSQL, SQLite and DuckDB."""
 NOT_PLAIN: Final = re.compile(
-    r"(?![(\s]*(SELECT|INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH|VALUES|SHOW|SAVEPOINT|RELEASE"
+    r"^(?![(\s]*(SELECT|INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH|VALUES|SHOW|SAVEPOINT|RELEASE"
     r"|ROLLBACK(\s+\w+)?\s+TO)\b)",
     re.IGNORECASE,
 )
