@@ -105,6 +105,10 @@ def test_a_workload_of_another_type_is_refused(tmp_path, actual, named):
         verify(save(tmp_path, list_calls(actual)), workload=named)
 
 
+def test_pairs_are_keys_only_if_every_call_has_one(tmp_path):
+    assert not verify(save(tmp_path, [Call("acquire", [1, None]), Call("release")])).history.has_keys
+
+
 def test_a_queue_may_deliver_twice(tmp_path):
     result = verify(save(tmp_path, [Call("enqueue", 1), Call("drain", None, [1, 1])]), workload="queue")
     assert (result.verdict, result.workload.counts["duplicated"]) == (HOLDS, 1)

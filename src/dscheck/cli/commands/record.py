@@ -208,8 +208,9 @@ _OPTIONS: Final = (
     ),
     derive_option(
         "name",
-        WORKLOAD.adapt("It may be a file, such as ./mine.py.").adapt(
-            "Among the names are append, bank, queue and lock; an unknown one prints the list.",
+        WORKLOAD.adapt(
+            "Among the names are append, bank, queue and lock; an unknown one prints the list. It may also "
+            "be a file, such as ./mine.py.",
             default_text="append, cas, queue, log or conditional-writes, depending on the system",
         ),
     ),

@@ -58,7 +58,6 @@ _TRANSACTIONS: Final = (Signature("txn"), Signature("read"), Signature("write"))
 _ROW: Final = with_numbers("val", "sts")
 _NO_VERSION: Final = NOTHING.called("nil")
 _VERSIONED: Final = pair(INTEGER.called("version").or_nil(), ANY).or_nil()
-_OWNER: Final = SCALAR.called("").or_nil()
 
 _DECLARATIONS: Final = (
     Workload(
@@ -164,7 +163,7 @@ _DECLARATIONS: Final = (
     Workload(
         name="lock",
         summary="The calls are linearizable.",
-        calls=(Signature("acquire", _OWNER), Signature("release", _OWNER)),
+        calls=(Signature("acquire"), Signature("release")),
     ),
     Workload(
         name="monotonic",

@@ -15,12 +15,12 @@ from dscheck.common.account import Account, Guess
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, merge_accounts, with_remark
 from dscheck.histories.accounting import with_account
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
 
 
 def split_pairs(history: History) -> History | None:
-    """Move the keys out of the values; return None unless each is nil, or a pair with the key of its call."""
+    """Move the keys out of the values; return None unless each is a pair with the key of its call."""
     if history.has_keys or history.micro is not None:
         return None
     keys = np.full(len(history), NIL)
@@ -31,6 +31,9 @@ def split_pairs(history: History) -> History | None:
             if len(items) != 2 or items[0] == NIL or keys[row] not in (NIL, items[0]):
                 return None
             keys[row], column[row] = items
+    # The reader has dropped the arguments of reads, so one without a result has no key.
+    if ((keys == NIL) & ~(history.calls("read") & (history.outcome != OK))).any():
+        return None
     split = replace(history, key=keys, argument=arguments, result=results)
     return with_account(split, guesses=[Guess("value", "[key value]")])
 
