@@ -28,6 +28,7 @@ from dscheck.checker.catalogue import model_class, names
 from manual.markdown_examples import (
     Session,
     apply_diff,
+    find_modules_in,
     importing_from,
     matches_output,
     normalise_output,
@@ -65,6 +66,8 @@ def test_examples_are_true(
         monkeypatch.setenv("PATH", f"{os.environ['PATH']}{os.pathsep}/usr/local/go/bin")
         if shutil.which("go") is None:
             pytest.skip("Go is not installed")
+    for name in find_modules_in(tmp_path.parent):  # an earlier test's lock.py would hide the document's
+        monkeypatch.delitem(sys.modules, name)
     with importing_from(tmp_path):
         session = Session(document, tmp_path)
         for part in list_blocks_and_pictures(document):
