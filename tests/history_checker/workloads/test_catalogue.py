@@ -6,6 +6,7 @@ from dscheck import Verdict, read, verify
 from dscheck.consistency.workloads.catalogue import JEPSEN_WORKLOADS
 from dscheck.histories.writing import write
 from history_checker.workloads.runs import FORMS, RUNS, list_calls, save, under_key
+from support.command import dscheck
 
 CASES = [(workload, anomaly) for workload, (_, endings) in RUNS.items() for anomaly in endings]
 
@@ -53,6 +54,22 @@ def test_independent_keys(tmp_path, workload, anomaly, is_named, form):
 def test_a_converted_text_log_keeps_its_verdict(tmp_path, workload, anomaly, name):
     write(read(save(tmp_path, build_run(workload, anomaly), "txt")), tmp_path / name)
     assert_result(verify(tmp_path / name), workload, anomaly)
+
+
+@pytest.mark.parametrize(
+    ("workload", "name", "is_lost"),
+    [
+        ("sequential", "copy.csv", True),
+        ("counter", "copy.csv", True),
+        ("register", "copy.csv", False),
+        ("sequential", "copy.jsonl", False),
+        ("sequential", "copy.edn", False),
+    ],
+)
+def test_a_conversion_that_loses_the_workload_says_so(tmp_path, workload, name, is_lost):
+    result = dscheck("convert", save(tmp_path, build_run(workload, "")), tmp_path / name)
+    assert (result.exit_code, f"--workload {workload}" in result.output) == (0, is_lost)
+    assert_result(verify(tmp_path / name, workload=workload), workload, "")
 
 
 @pytest.mark.sampled(9)

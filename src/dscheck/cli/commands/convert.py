@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -17,6 +17,7 @@ from dscheck.cli.output.console import show, write_stream
 from dscheck.cli.output.files import check_output_path, check_replaceable, is_stdout
 from dscheck.common.files import back_up
 from dscheck.common.formatting import plural
+from dscheck.common.lazy import LazyModule
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.shared_options import FORCE
@@ -24,6 +25,11 @@ from dscheck.common.text import Line
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
 from dscheck.histories.writing import choose_output_format, choose_reading, write
+
+if TYPE_CHECKING:
+    from dscheck.consistency.workloads import recognition
+else:
+    recognition = LazyModule("dscheck.consistency.workloads.recognition")
 
 
 def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
@@ -73,8 +79,9 @@ def convert(
     with default_memory_limit():
         history = read_history(source, format_flag="--from", **options)
     with default_memory_limit(), options_as_flags("--to"):
-        history = choose_reading(history, choose_output_format(target, to))
-        losses = _write(history, target, to, lossy, force)
+        format = choose_output_format(target, to)
+        history = choose_reading(history, format)
+        losses = _write(history, target, to, lossy, force) + _list_lost_workload(history, format)
     summary = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
     lines = [
         Line("good", summary),
@@ -82,6 +89,17 @@ def convert(
         *(Line("warning", f"lost: {loss}") for loss in losses),
     ]
     show(lines, err=is_stdout(target))
+
+
+def _list_lost_workload(history: History, format: str) -> list[str]:
+    """A table does not show that it came from Jepsen, so `verify` recognises no workload in it."""
+    found = recognition.recognise(history) if format == "csv" and history.is_from_jepsen else None
+    if found is None:
+        return []
+    workload = found.workload
+    if found.has_pairs or workload.rule_levels or workload.model or workload.translate:
+        return [f"the workload: verify the copy with --workload {found.name}"]
+    return []
 
 
 def _back_up_target(target: Path, replacement: Path) -> None:
