@@ -37,6 +37,7 @@ from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL
 
+_MISSING_RECORD_ANOMALIES: Final = ("lost-write", "unseen", "torn-write", "poll-skip")
 _INFORMAL_NAMES: Final = {
     "lost-write": "lost message",
     "unseen": "message that was never delivered",
@@ -242,9 +243,7 @@ class LogChecker:
                     "the records with no known sender may come from an unfinished transaction whose steps "
                     "were not recorded"
                 )
-            elif case.name in ("lost-write", "unseen", "torn-write", "poll-skip") and self._may_be_compacted(
-                case
-            ):
+            elif case.name in _MISSING_RECORD_ANOMALIES and self._may_be_compacted(case):
                 inconclusive = inconclusive or Reason(
                     f"{case.sentence}; a call of compact may have removed the record", Remedy.NONE
                 )

@@ -215,10 +215,7 @@ class _Parser:
 
     def _list_items(self, code: int, kind: int = LIST) -> Sequence[int] | None:
         """Return the codes of the items of a compound value; None unless it is one of this kind."""
-        values, index = self._values, code - COMPOUND
-        if COMPOUND <= code < ATOM and values.kinds[index] == kind:
-            return values.items[values.offsets[index] : values.offsets[index + 1]]
-        return None
+        return self._values.item_codes(code) if self._values.get_kind(code) == kind else None
 
 
 def _parse_record(values: Values, code: int) -> tuple[int | None, int] | None:

@@ -29,13 +29,16 @@ def is_added_and_read(history: History) -> bool:
 
 
 def is_read_at_end(history: History) -> bool:
-    is_read = history.calls("read")
-    follows = _mark_after_all(history, ~is_read)
-    return is_added_and_read(history) and bool(follows[is_read & (history.outcome == OK)].all())
+    return is_added_and_read(history) and _are_all_reads_final(history)
 
 
 def is_read_during_adds(history: History) -> bool:
-    return is_added_and_read(history) and not is_read_at_end(history)
+    return is_added_and_read(history) and not _are_all_reads_final(history)
+
+
+def _are_all_reads_final(history: History) -> bool:
+    is_read = history.calls("read")
+    return bool(_mark_after_all(history, ~is_read)[is_read & (history.outcome == OK)].all())
 
 
 def is_drained(history: History) -> bool:
