@@ -106,6 +106,12 @@ class Rules:
         """
     def retire(self, tree: int) -> None:
         """Make an invariant hold in every state, since other trees check it from now on."""
+    def restart_tree(self, tree: int) -> None:
+        """Empty a step's tree, whose runs make member choices from now on. It can do so only once."""
+    def rank_members(self, group: int, ranks: list[int]) -> None:
+        """Give each slot of a group its place in the order of the branches of a member choice."""
+    def find_gap(self, tree: int, state: Sequence[int]) -> list[int] | None:
+        """Return the picks of the first branch that a tree lacks in a state."""
     def grow_slot(self, slot: int, size: int) -> None:
         """Extend the slot's domain to `range(size)`."""
     def describe_slot(self, slot: int, row: int, column: int, member: int) -> None:
@@ -279,6 +285,10 @@ class Dispatcher:
     ) -> dict[int, float]:
         """Set the results of a batch, and return the seconds of each tree in a sample."""
 
+NO_MEMBER: int
+"""The pick of a member choice that takes none. A member adds its position in its group, from 1."""
+FIRST_MEMBER_LABEL: int
+"""In a path, a member choice has this minus the number of its group."""
 SAMPLING_INTERVAL: int
 """Even with inline runs, one in this many states gets a query."""
 

@@ -87,6 +87,8 @@ mod _engine {
     #[pymodule_init]
     fn init(module: &Bound<'_, PyModule>) -> PyResult<()> {
         dscheck_util::memory::limit_arenas();
+        module.add("NO_MEMBER", dscheck_model::rules::NO_MEMBER)?;
+        module.add("FIRST_MEMBER_LABEL", dscheck_model::rules::FIRST_MEMBER_LABEL)?;
         module.add("SAMPLING_INTERVAL", dscheck_model::rules::SAMPLING_INTERVAL)?;
         module.add("NodeBase", crate::node_base::create(module.py())?)?;
         module.add("SortedSetBase", crate::values::sorted_set::create(module.py())?)?;

@@ -17,7 +17,10 @@ use std::hash::Hash;
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use dscheck_model::liveness::Fairness;
-use dscheck_model::rules::{BlindUpdate, Leaf, Observation, Outcome, RuleSet, Signature, TreeKind, View};
+use dscheck_model::rules::{
+    BlindUpdate, Leaf, NO_MEMBER, Observation, Outcome, RuleSet, Signature, TreeKind, View,
+    decode_member_label,
+};
 use dscheck_model::symmetry::{SwapImages, Symmetry};
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
@@ -247,6 +250,26 @@ impl Rules {
         Ok(())
     }
 
+    fn restart_tree(&self, tree: u32) -> PyResult<()> {
+        let mut rules = self.write_with_digest(("restart", tree));
+        check_id("tree", tree, rules.forest.trees.len())?;
+        rules.restart_tree(tree);
+        Ok(())
+    }
+
+    fn rank_members(&self, group: u32, ranks: Vec<u32>) -> PyResult<()> {
+        let mut rules = self.write();
+        check_id("group", group, rules.groups.len())?;
+        rules.groups[group as usize].ranks = ranks;
+        Ok(())
+    }
+
+    fn find_gap(&self, tree: u32, state: Vec<u32>) -> PyResult<Option<Vec<u32>>> {
+        let rules = self.read();
+        check_id("tree", tree, rules.forest.trees.len())?;
+        Ok(rules.find_gap(tree, &state))
+    }
+
     fn add_symmetry_tree(&self, about: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("likeness", about));
         check_id("tree", about, rules.forest.trees.len())?;
@@ -295,7 +318,13 @@ impl Rules {
             check_id("observation", item as u32, rules.observations.len())?;
         }
         for &(item, picked) in path.iter().filter(|(item, _)| *item < 0) {
-            check_id("alternative", picked, item.unsigned_abs() as usize)?;
+            if let Some(group) = decode_member_label(item) {
+                check_id("group", group, rules.groups.len())?;
+                let member_count = rules.groups[group as usize].slots.len();
+                check_id("member", picked.wrapping_sub(NO_MEMBER), member_count + 1)?;
+            } else {
+                check_id("alternative", picked, item.unsigned_abs() as usize)?;
+            }
         }
         rules.check_leaf(tree, decode_leaf(leaf)).map_err(PyValueError::new_err)?;
         rules.learn(tree, &path, decode_leaf(leaf)).map_err(|error| {

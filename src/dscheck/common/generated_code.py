@@ -61,6 +61,17 @@ def fill(template: str, place: ast.stmt | ast.expr, /, **parts: object) -> list[
     return map_children(ast.parse(template), convert).body
 
 
+def fill_expression(template: str, place: ast.expr, /, **parts: object) -> ast.expr:
+    [statement] = fill(f"_ = {template}", place, **parts)
+    assert isinstance(statement, ast.Assign)
+    return statement.value
+
+
+def replace_fields(node: N, **fields: object) -> N:
+    vars(new := copy(node)).update(fields)
+    return new
+
+
 def redefine(function: ast.FunctionDef, parameters: ast.arguments, body: list[ast.stmt]) -> ast.FunctionDef:
     new = copy(function)
     new.args, new.body = parameters, body

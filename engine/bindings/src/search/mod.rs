@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
 
+use dscheck_model::rules::NO_MEMBER;
 use dscheck_model::search::{
     self, BreadthFirst, Coordinator, DistributedWalks, Journal, LocalBackend, RandomWalks, Refinement,
     SearchOptions, Session, Simulation, StateBackend, StateSpace, Termination, WalkLimits,
@@ -256,14 +257,8 @@ impl Search {
     }
 
     fn path(&self, index: u64) -> PyResult<Vec<StepTuple>> {
-        self.with_data(|data| {
-            Ok(data
-                .search_containing(index)?
-                .trace_to(&data.space, index)
-                .into_iter()
-                .map(step_to_tuple)
-                .collect())
-        })
+        let trace = self.with_data(|data| Ok(data.search_containing(index)?.trace_to(&data.space, index)))?;
+        self.replace_member_picks(trace.into_iter().map(step_to_tuple).collect())
     }
 
     /// The explanation may need a footprint or a blind update that is missing. The learner then adds it, and
@@ -311,6 +306,14 @@ fn poll_late_interrupt() -> PyResult<bool> {
 }
 
 impl Search {
+    /// Gives each step that has chosen a member the picks of the method as the user wrote it.
+    fn replace_member_picks(&self, trace: Vec<StepTuple>) -> PyResult<Vec<StepTuple>> {
+        if trace.iter().flat_map(|(_, picks, _)| picks).all(|&pick| pick < NO_MEMBER) {
+            return Ok(trace);
+        }
+        Python::attach(|py| self.learner.call_method1(py, "replace_member_picks", (trace,))?.extract(py))
+    }
+
     pub fn with_data<T>(&self, inspect: impl FnOnce(&SearchData) -> PyResult<T>) -> PyResult<T> {
         let mut data = self.data.lock().expect("the state is not poisoned");
         let data = data.as_mut();
@@ -394,7 +397,9 @@ impl Search {
             *search = finished;
             let journal_error = session.journal_error.as_ref().map(|error| error.to_string());
             let trees = session.space.read_rules().forest.trees.len();
-            Ok(Report::new(report, trees, journal_error, is_paused))
+            let mut report = Report::new(report, trees, journal_error, is_paused);
+            report.trace = self.replace_member_picks(report.trace)?;
+            Ok(report)
         })
     }
 }

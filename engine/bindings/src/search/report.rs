@@ -14,7 +14,7 @@ pub struct Report {
     stop: &'static str,
     /// Its tree is that of the property, or else that of the step.
     finding: Option<(&'static str, i64, Vec<u32>)>,
-    trace: Vec<StepTuple>,
+    pub(super) trace: Vec<StepTuple>,
     states: u64,
     transitions: u64,
     depth: i64,

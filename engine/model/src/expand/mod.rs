@@ -59,8 +59,8 @@ use dscheck_util::bit_set::BitSet;
 use crate::layout::{Layout, NO_SLOT};
 use crate::patches::Patches;
 use crate::rules::{
-    Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP,
-    WalkEnd,
+    Gap, Leaf, NO_MEMBER, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, Tree, TreeKind,
+    UNKNOWN_STEP, WalkEnd,
 };
 use crate::store::{MergedStates, Store};
 use crate::symmetry::SymmetryScratch;
@@ -164,6 +164,8 @@ pub struct Expander {
     branches: Vec<Vec<Branch>>,
     /// The trees whose result may have changed.
     stale: BitSet,
+    /// `Forest::restarts` at the last call of `add_new_trees`.
+    restarts: u32,
     /// The trees of each `Phase`.
     phases: [SparseSet; 3],
     /// The values of `Snapshot::invariant_bits` for which all invariants are known to hold. A state that
@@ -208,6 +210,11 @@ impl Expander {
 
     /// Makes room for the trees added since the last call, and marks them stale.
     pub(crate) fn add_new_trees(&mut self, snapshot: &Snapshot) {
+        // A result from before a restart would hide a gap, and so make the queries depend on the thread.
+        if self.restarts != snapshot.rules.forest.restarts {
+            self.reset();
+            self.restarts = snapshot.rules.forest.restarts;
+        }
         let is_new = self.words.is_empty();
         if is_new {
             self.words = vec![0; snapshot.layout.words];
@@ -408,19 +415,49 @@ impl Expander {
         // The reads below a choice are not collected, so any change of a slot may affect the tree.
         self.read_sets.set(tree, u64::MAX);
         self.step_ids[tree as usize] = UNKNOWN_STEP;
+        let Tree { kind, former_root, .. } = snapshot.rules.forest.trees[tree as usize];
+        if kind != TreeKind::Step && holds_for_all_members(snapshot, end, &self.words) {
+            self.record_leaf(snapshot, tree, Leaf::Outcome(1));
+            return true;
+        }
+        if let Some(root) = former_root.filter(|_| !snapshot.is_exploring) {
+            if self.refresh_branches(snapshot, tree, walk(snapshot, root, &self.words), &mut Vec::new()) {
+                return false;
+            }
+        }
         let miss_count = misses.len();
         if matches!(end, WalkEnd::Gap(_)) && self.fill_gap_directly(snapshot, tree, misses, miss_count) {
             return false;
         }
+        let is_covered = self.refresh_branches(snapshot, tree, end, misses);
+        if !is_covered {
+            self.fill_gap_directly(snapshot, tree, misses, miss_count);
+        }
+        is_covered
+    }
+
+    /// Records the result of all branches below the end of a walk. Returns false if one has a gap.
+    fn refresh_branches(
+        &mut self,
+        snapshot: &Snapshot,
+        tree: u32,
+        end: WalkEnd,
+        misses: &mut Vec<Miss>,
+    ) -> bool {
+        let miss_count = misses.len();
         let mut branches = std::mem::take(&mut self.branches[tree as usize]);
         branches.clear();
         self.collect_branches(snapshot, tree, (end, 0), &mut Picks::new(), &mut branches, misses);
         self.branches[tree as usize] = branches;
         if misses.len() > miss_count {
-            self.fill_gap_directly(snapshot, tree, misses, miss_count);
             return false;
         }
-        self.record_branches(tree);
+        if snapshot.rules.forest.trees[tree as usize].kind == TreeKind::Step {
+            self.record_branches(tree);
+        } else {
+            let failed = self.branches(tree).iter().find(|branch| branch.leaf != Leaf::Outcome(1));
+            self.record_leaf(snapshot, tree, failed.map_or(Leaf::Outcome(1), |branch| branch.leaf));
+        }
         true
     }
 
@@ -448,20 +485,27 @@ impl Expander {
                 misses.push(Miss { picks: picks.to_vec(), ..Miss::tracked(snapshot, gap, tree, &self.words) })
             }
             WalkEnd::Choice(choice) => {
-                let Node::Choose { children } = rules.forest.node(choice) else {
-                    unreachable!("a walk stops with Choice at choices only")
-                };
-                for (pick, &child) in (0..).zip(rules.forest.choices(children)) {
-                    picks.push(pick);
+                let mut take = |pick: u32| {
                     let observe = |observation| layout.observe(rules, &self.words, observation);
-                    let end = rules.forest.walk_to_node(child, observe);
-                    let miss_count = misses.len();
-                    self.collect_branches(snapshot, tree, end, picks, branches, misses);
-                    picks.pop();
-                    if misses.len() > miss_count && rules.direct.is_direct(tree) {
-                        break; // one direct run covers all branches
+                    let (end, node) = rules.forest.walk_child(choice, pick, observe);
+                    if end == WalkEnd::Leaf(Leaf::Disabled) {
+                        return true;
                     }
-                }
+                    let miss_count = misses.len();
+                    picks.push(pick);
+                    self.collect_branches(snapshot, tree, (end, node), picks, branches, misses);
+                    picks.pop();
+                    misses.len() == miss_count || !rules.direct.is_direct(tree) // a direct run covers all
+                };
+                match rules.forest.node(choice) {
+                    Node::Choose { children } => (0..rules.forest.choices(children).len() as u32).all(take),
+                    Node::Member { group, .. } => {
+                        let mut positions = layout.list_members(group, &self.words);
+                        rules.groups[group as usize].arrange(&mut positions);
+                        positions.iter().all(|position| take(NO_MEMBER + position))
+                    }
+                    _ => unreachable!("a walk stops with Choice at choices only"),
+                };
             }
         }
     }
@@ -496,8 +540,7 @@ impl Expander {
         self.violated.set_member(tree, raised || must_hold && is_false);
     }
 
-    /// Like `record_leaf`, for a tree whose `branches` are set. It is a step: Python rejects a choice in a
-    /// property.
+    /// Like `record_leaf`, for a step whose `branches` are set.
     fn record_branches(&mut self, tree: u32) {
         self.result[tree as usize] = TreeResult::Branches;
         let branches = &self.branches[tree as usize];
@@ -515,6 +558,21 @@ impl Expander {
             TreeResult::Disabled | TreeResult::Leaf(_) => Vec::new(),
         }
     }
+}
+
+/// Returns whether a predicate is known to be true at the end of a walk, or in all subtrees of its member choice.
+fn holds_for_all_members(snapshot: &Snapshot, end: WalkEnd, words: &[u64]) -> bool {
+    const HOLDS: WalkEnd = WalkEnd::Leaf(Leaf::Outcome(1));
+    let forest = &snapshot.rules.forest;
+    let WalkEnd::Choice(choice) = end else { return end == HOLDS };
+    let Node::Member { group, children } = forest.node(choice) else { return false };
+    let holds_for = |position: u32| {
+        let end = walk(snapshot, forest.child(children, position), words);
+        end == HOLDS || holds_for_all_members(snapshot, end, words)
+    };
+    let mut holds = holds_for(0);
+    snapshot.layout.for_each_member(group, words, |position| holds = holds && holds_for(position));
+    holds
 }
 
 #[inline]

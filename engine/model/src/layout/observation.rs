@@ -1,17 +1,40 @@
 //! Evaluates an `Observation` on the words of a state.
 
 use super::Layout;
-use crate::rules::{Observation, RuleSet};
+use crate::rules::{Observation, Positions, RuleSet};
+
+/// Up to this many slots are tested one by one, and more by their masks.
+const FEW_SLOTS: usize = 16;
 
 /// The fields of the slots of one set.
 #[derive(Default)]
 pub struct SetBits {
-    /// The fields of one bit, as (word, mask) pairs, so that one instruction counts many of them.
-    one_bit_masks: Vec<(u32, u64)>,
-    wider_slots: Vec<u32>,
+    words: Vec<WordBits>,
+    /// The position of each field's slot in its group, in the order of the bits.
+    positions: Vec<u32>,
+}
+
+/// Those in one word.
+struct WordBits {
+    word: u32,
+    /// The number of fields in earlier words.
+    earlier: u32,
+    /// The highest bit of each field, and all its others.
+    highest: u64,
+    lower: u64,
+}
+
+impl WordBits {
+    /// Returns the highest bit of each field that is not 0. In the sum, any lower bit carries into that one.
+    #[inline]
+    fn find_occupied(&self, words: &[u64]) -> u64 {
+        let bits = words[self.word as usize];
+        (((bits & self.lower) + self.lower) | bits) & self.highest
+    }
 }
 
 impl Layout {
+    #[inline]
     pub(crate) fn observe(&self, rules: &RuleSet, words: &[u64], observation: Observation) -> u32 {
         match observation {
             Observation::Slot(slot) => self.fields[slot as usize].get(words),
@@ -20,41 +43,70 @@ impl Layout {
                 view.results[self.fields[view.slot as usize].get(words) as usize]
             }
             Observation::Size(group) => self.group_size(group, words),
-            Observation::Next { group, after } => {
-                self.next_member(&rules.groups[group as usize].slots, after, words)
-            }
+            Observation::Next { group, after } => self.next_member(rules, group, after, words),
         }
     }
 
     #[inline]
     pub(crate) fn group_size(&self, group: u32, words: &[u64]) -> u32 {
-        let group = &self.sets[group as usize];
-        let narrow: u32 =
-            group.one_bit_masks.iter().map(|&(word, mask)| (words[word as usize] & mask).count_ones()).sum();
-        let wide =
-            group.wider_slots.iter().filter(|&&slot| self.fields[slot as usize].get(words) != 0).count();
-        narrow + wide as u32
+        self.sets[group as usize].words.iter().map(|bits| bits.find_occupied(words).count_ones()).sum()
     }
 
-    fn next_member(&self, slots: &[u32], after: u32, words: &[u64]) -> u32 {
-        let members = slots.iter().enumerate().skip(after as usize);
-        let mut occupied = members.filter(|&(_, &slot)| self.fields[slot as usize].get(words) != 0);
-        occupied.next().map_or(0, |(position, _)| position as u32 + 1)
+    /// Calls `visit` with the position of each member, in no particular order.
+    #[inline]
+    pub(crate) fn for_each_member(&self, group: u32, words: &[u64], mut visit: impl FnMut(u32)) {
+        let set = &self.sets[group as usize];
+        for bits in &set.words {
+            let mut occupied = bits.find_occupied(words);
+            while occupied != 0 {
+                let below = (1 << occupied.trailing_zeros()) - 1;
+                visit(set.positions[(bits.earlier + (bits.highest & below).count_ones()) as usize]);
+                occupied &= occupied - 1;
+            }
+        }
+    }
+
+    #[inline]
+    pub(crate) fn list_members(&self, group: u32, words: &[u64]) -> Positions {
+        let mut positions = Positions::new();
+        self.for_each_member(group, words, |position| positions.push(position));
+        positions
+    }
+
+    #[inline(never)]
+    fn next_member(&self, rules: &RuleSet, group: u32, after: u32, words: &[u64]) -> u32 {
+        let later = rules.groups[group as usize].slots.get(after as usize..).unwrap_or_default();
+        let is_member = |&slot: &u32| self.fields[slot as usize].get(words) != 0;
+        if let Some(skipped) = later.iter().take(FEW_SLOTS).position(is_member) {
+            return after + skipped as u32 + 1;
+        }
+        let mut next = 0;
+        if later.len() > FEW_SLOTS {
+            self.for_each_member(group, words, |position| {
+                if position > after && (next == 0 || position < next) {
+                    next = position;
+                }
+            });
+        }
+        next
     }
 
     pub(super) fn set_bits(&self, slots: &[u32]) -> SetBits {
-        let mut masks = SetBits::default();
-        for &slot in slots {
-            let field = self.fields[slot as usize];
-            match field.mask {
-                0 => {}
-                1 => match masks.one_bit_masks.iter_mut().find(|(word, _)| *word == field.word) {
-                    Some((_, mask)) => *mask |= 1 << field.shift,
-                    None => masks.one_bit_masks.push((field.word, 1 << field.shift)),
-                },
-                _ => masks.wider_slots.push(slot),
+        let fields = slots.iter().map(|&slot| self.fields[slot as usize]);
+        let mut members: Vec<_> = (1..).zip(fields).filter(|(_, field)| field.mask != 0).collect();
+        members.sort_unstable_by_key(|(_, field)| (field.word, field.shift));
+        let mut set = SetBits::default();
+        for (position, field) in members {
+            if set.words.last().is_none_or(|last| last.word != field.word) {
+                let earlier = set.positions.len() as u32;
+                set.words.push(WordBits { word: field.word, earlier, highest: 0, lower: 0 });
             }
+            let bits = set.words.last_mut().expect("the word has been added");
+            let lower = field.mask >> 1;
+            bits.lower |= lower << field.shift;
+            bits.highest |= (field.mask ^ lower) << field.shift;
+            set.positions.push(position);
         }
-        masks
+        set
     }
 }

@@ -23,6 +23,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::members::{NO_MEMBER, decode_member_label, encode_member_label};
 use super::observation::Observation;
 
 /// An index in the table of the nodes of all trees.
@@ -30,13 +31,14 @@ pub type NodeId = u32;
 
 /// One entry of a footprint's path, as a label and a value. An observation is (its id, the observed value). A
 /// choice is (minus the number of its alternatives, the picked alternative). So `(-3, 1)` is the second of
-/// three alternatives, and the sign of the label distinguishes the two kinds of entry.
+/// three alternatives, and the sign of the label distinguishes the two kinds of entry. `members` has the labels
+/// and picks of member choices.
 pub type PathEntry = (i64, u32);
 
 /// The role of the method that a tree caches.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum TreeKind {
-    /// An action, a delivery or a fault. Only steps make choices.
+    /// An action, a delivery or a fault. Only steps make choices other than member choices.
     Step,
     /// An invariant.
     Always,
@@ -108,7 +110,29 @@ pub enum Node {
     Choose {
         children: Children,
     },
+    /// A member choice. Its children are by position in the group.
+    Member {
+        group: u32,
+        children: Children,
+    },
     Leaf(Leaf),
+}
+
+impl Node {
+    /// Returns the label that a path has for an inner node, and its children.
+    fn describe_inner(self) -> Option<(i64, Children)> {
+        match self {
+            Node::Observe { id, children, .. } => Some((i64::from(id), children)),
+            Node::Choose { children } => Some((-i64::from(children.len), children)),
+            Node::Member { group, children } => Some((encode_member_label(group), children)),
+            Node::Unknown | Node::Leaf(_) => None,
+        }
+    }
+
+    /// Returns the value that a path has for the first child.
+    fn first_value(self) -> u32 {
+        if matches!(self, Node::Member { .. }) { NO_MEMBER } else { 0 }
+    }
 }
 
 /// A slice of the forest's shared table of children. An entry of 0 means that no run has reached the child.
@@ -122,7 +146,7 @@ pub struct Children {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WalkEnd {
     Leaf(Leaf),
-    /// A choice: continue with each child.
+    /// A choice or a member choice: continue with `Forest::walk_child` for each of its picks.
     Choice(NodeId),
     Gap(Gap),
 }
@@ -154,6 +178,8 @@ pub struct Tree {
     pub kind: TreeKind,
     pub root: NodeId,
     pub footprints: u32,
+    /// The root before a restart. A trace needs it for the states that were expanded by then.
+    pub former_root: Option<NodeId>,
 }
 
 /// All decision trees, with their nodes in one table.
@@ -164,12 +190,19 @@ pub struct Forest {
     children: Vec<NodeId>,
     /// The total of all trees.
     pub footprints: u64,
+    pub restarts: u32,
 }
 
 impl Default for Forest {
     fn default() -> Self {
         // Node 0 is the shared "unknown" child, so a fresh table of children is a table of zeros.
-        Forest { trees: Vec::new(), nodes: vec![Node::Unknown], children: Vec::new(), footprints: 0 }
+        Forest {
+            trees: Vec::new(),
+            nodes: vec![Node::Unknown],
+            children: Vec::new(),
+            footprints: 0,
+            restarts: 0,
+        }
     }
 }
 
@@ -180,8 +213,16 @@ impl Forest {
 
     pub fn add_tree(&mut self, kind: TreeKind) -> u32 {
         self.nodes.push(Node::Unknown);
-        self.trees.push(Tree { kind, root: self.nodes.len() as u32 - 1, footprints: 0 });
+        self.trees.push(Tree { kind, root: self.nodes.len() as u32 - 1, footprints: 0, former_root: None });
         self.trees.len() as u32 - 1
+    }
+
+    pub(super) fn restart(&mut self, tree: u32) {
+        let tree = &mut self.trees[tree as usize];
+        assert!(tree.former_root.is_none(), "a tree restarts only once");
+        *tree = Tree { root: self.nodes.len() as u32, footprints: 0, former_root: Some(tree.root), ..*tree };
+        self.nodes.push(Node::Unknown);
+        self.restarts += 1;
     }
 
     /// Makes an invariant, and the check of its symmetry, hold in every state.
@@ -251,17 +292,36 @@ impl Forest {
         }
         match self.nodes[id as usize] {
             Node::Leaf(leaf) => (WalkEnd::Leaf(leaf), id),
-            Node::Choose { .. } => (WalkEnd::Choice(id), id),
+            Node::Choose { .. } | Node::Member { .. } => (WalkEnd::Choice(id), id),
             _ => (WalkEnd::Gap(Gap { node: id, value: u32::MAX }), id),
         }
     }
 
+    /// Like `walk_to_node`, from the child of a choice with this pick.
+    #[inline]
+    pub(crate) fn walk_child(
+        &self,
+        choice: NodeId,
+        pick: u32,
+        observe: impl FnMut(Observation) -> u32,
+    ) -> (WalkEnd, NodeId) {
+        match self.follow_entry(choice, pick) {
+            0 => (WalkEnd::Gap(Gap { node: choice, value: pick }), choice),
+            child => self.walk_to_node(child, observe),
+        }
+    }
+
+    /// Returns the child of an inner node for the value of a `PathEntry`.
+    #[inline]
+    fn follow_entry(&self, id: NodeId, value: u32) -> NodeId {
+        let node = self.node(id);
+        let (_, children) = node.describe_inner().expect("a path passes inner nodes");
+        self.child(children, value - node.first_value())
+    }
+
     /// Returns the node at the end of a recorded path.
     pub fn follow(&self, tree: u32, path: &[PathEntry]) -> NodeId {
-        path.iter().fold(self.trees[tree as usize].root, |id, &(_, value)| match self.node(id) {
-            Node::Observe { children, .. } | Node::Choose { children } => self.child(children, value),
-            Node::Unknown | Node::Leaf(_) => unreachable!("the path has been recorded"),
-        })
+        path.iter().fold(self.trees[tree as usize].root, |id, &(_, value)| self.follow_entry(id, value))
     }
 
     /// Records one footprint of a tree. `observations` is the table that the ids in `path` refer to.
@@ -279,7 +339,10 @@ impl Forest {
         let mut new_observations = Vec::new();
         for &(label, value) in path {
             if matches!(self.node(id), Node::Unknown) {
-                self.nodes[id as usize] = if label >= 0 {
+                self.nodes[id as usize] = if let Some(group) = decode_member_label(label) {
+                    new_observations.push(Observation::Size(group)); // it depends on the same slots
+                    Node::Member { group, children: Children { start: 0, len: 0 } }
+                } else if label >= 0 {
                     let (observation_id, observation) = (label as u32, observations[label as usize]);
                     new_observations.push(observation);
                     Node::Observe { id: observation_id, observation, children: Children { start: 0, len: 0 } }
@@ -303,26 +366,18 @@ impl Forest {
         let mut id = self.trees[tree as usize].root;
         let contradiction =
             |position, expected, actual| Err(Contradiction { tree, position, expected, actual });
+        let label_of = |node: Node| node.describe_inner().map(|(label, _)| label);
         for (position, &(label, value)) in path.iter().enumerate() {
-            let (recorded, children) = match self.node(id) {
+            match self.node(id) {
                 Node::Unknown => return Ok(()),
-                Node::Leaf(_) => return contradiction(position, None, Some(label)),
-                Node::Observe { id: observation_id, children, .. } => (i64::from(observation_id), children),
-                Node::Choose { children } => (-i64::from(children.len), children),
-            };
-            if recorded != label {
-                return contradiction(position, Some(recorded), Some(label));
+                node if label_of(node) == Some(label) => id = self.follow_entry(id, value),
+                node => return contradiction(position, label_of(node), Some(label)),
             }
-            id = self.child(children, value);
         }
         match self.node(id) {
             Node::Unknown => Ok(()),
             Node::Leaf(recorded_leaf) if recorded_leaf == leaf => Ok(()),
-            Node::Leaf(_) => contradiction(path.len(), None, None),
-            Node::Observe { id: observation_id, .. } => {
-                contradiction(path.len(), Some(i64::from(observation_id)), None)
-            }
-            Node::Choose { children } => contradiction(path.len(), Some(-i64::from(children.len)), None),
+            node => contradiction(path.len(), label_of(node), None),
         }
     }
 
@@ -338,22 +393,18 @@ impl Forest {
 
     /// Returns the child of a node for a value, and creates it if there is none.
     fn descend(&mut self, id: NodeId, value: u32) -> NodeId {
-        match self.node(id) {
-            Node::Choose { children } => self.child(children, value),
-            Node::Observe { id: observation_id, observation, children } => {
-                let children = self.widen(children, value);
-                self.nodes[id as usize] = Node::Observe { id: observation_id, observation, children };
-                let index = (children.start + value) as usize;
-                if self.children[index] == 0 {
-                    self.nodes.push(Node::Unknown);
-                    self.children[index] = self.nodes.len() as u32 - 1;
-                }
-                self.children[index]
-            }
-            Node::Unknown | Node::Leaf(_) => {
-                unreachable!("descend is called below observations and choices only")
+        let mut node = self.node(id);
+        let offset = value - node.first_value();
+        if let Node::Observe { children, .. } | Node::Member { children, .. } = &mut node {
+            *children = self.widen(*children, offset);
+            let index = (children.start + offset) as usize;
+            self.nodes[id as usize] = node;
+            if self.children[index] == 0 {
+                self.nodes.push(Node::Unknown);
+                self.children[index] = self.nodes.len() as u32 - 1;
             }
         }
+        self.follow_entry(id, value)
     }
 
     /// Grows a node's slice of children to include `value`, by copying it to the end of the shared table.
@@ -382,14 +433,13 @@ impl Forest {
         path: &mut Vec<PathEntry>,
         visit: &mut impl FnMut(NodeId, &[PathEntry], Leaf),
     ) {
-        let (label, children) = match self.node(id) {
-            Node::Unknown => return,
-            Node::Leaf(leaf) => return visit(id, path, leaf),
-            Node::Observe { id: observation_id, children, .. } => (i64::from(observation_id), children),
-            Node::Choose { children } => (-i64::from(children.len), children),
-        };
-        for (value, &child) in self.choices(children).iter().enumerate() {
-            path.push((label, value as u32));
+        let node = self.node(id);
+        if let Node::Leaf(leaf) = node {
+            return visit(id, path, leaf);
+        }
+        let Some((label, children)) = node.describe_inner() else { return };
+        for (value, &child) in (node.first_value()..).zip(self.choices(children)) {
+            path.push((label, value));
             self.visit_footprints(child, path, visit);
             path.pop();
         }

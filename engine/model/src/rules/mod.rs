@@ -17,6 +17,7 @@
 //! * `observation`: the ways to read a slot or a set (a `Group` of slots), and to update a slot without
 //!   reading it;
 //! * `forest`: the decision trees;
+//! * `members`: their nodes with a subtree for each member of a collection;
 //! * `direct`: the results of direct runs;
 //! * `memo`: a cache of direct runs, by the variables that they read;
 //! * `independence`: which footprints commute;
@@ -26,6 +27,7 @@ mod descriptions;
 mod direct;
 mod forest;
 mod independence;
+mod members;
 mod memo;
 mod observation;
 mod tree_index;
@@ -38,6 +40,7 @@ pub use forest::{
     WalkEnd,
 };
 pub use independence::{Independence, SleepSet, StepId, UNKNOWN_STEP};
+pub use members::{FIRST_MEMBER_LABEL, NO_MEMBER, Positions, decode_member_label, encode_member_label};
 pub use memo::{Memo, MemoNode, Read, Reply};
 pub use observation::{BlindUpdate, Group, Membership, Observation, View};
 pub use tree_index::TreeIndex;
@@ -264,11 +267,16 @@ impl RuleSet {
         path.iter().filter(|&&(id, _)| id >= 0).map(|&(id, value)| (self.observations[id as usize], value))
     }
 
-    /// Returns the slots that the observations on a footprint's path depend on.
+    /// Returns the slots that a footprint's path depends on.
     pub(crate) fn read_slots(&self, path: &[PathEntry]) -> Vec<u32> {
         let mut slots = Vec::new();
         for (observation, value) in self.path_observations(path) {
             self.add_read_slots(&mut slots, observation, value);
+        }
+        for &(label, pick) in path {
+            if let Some(group) = decode_member_label(label).filter(|_| pick != NO_MEMBER) {
+                slots.push(self.groups[group as usize].slot_at(pick - NO_MEMBER));
+            }
         }
         slots
     }
@@ -397,9 +405,8 @@ impl RuleSet {
         if self.independence.step_at(leaf) != UNKNOWN_STEP {
             return;
         }
-        let (mut read, mut groups) = (Vec::new(), Vec::new());
+        let (read, mut groups) = (self.read_slots(path), Vec::new());
         for (observation, value) in self.path_observations(path) {
-            self.add_read_slots(&mut read, observation, value);
             // `groups` has the groups whose future slots count as read too. A slot that joins a group later
             // can change its size, or the result "there is no further member" (0). It cannot change a member
             // that was found, because new slots are appended after that member.
@@ -459,9 +466,10 @@ impl RuleSet {
             Observation::View(view) => self.add_observer(self.views[view as usize].slot, tree),
             Observation::Size(group) | Observation::Next { group, .. } => {
                 let observers = &mut self.groups[group as usize].observers;
-                if !observers.contains(&tree) {
-                    observers.push(tree);
+                if observers.contains(&tree) {
+                    return;
                 }
+                observers.push(tree);
                 for slot in self.groups[group as usize].slots.clone() {
                     self.add_observer(slot, tree);
                 }

@@ -41,6 +41,8 @@ pub struct Group {
     pub slots: Vec<u32>,
     /// The trees that observe the group.
     pub observers: Vec<u32>,
+    /// For member choices: the place of each of the first slots in the order of iteration.
+    pub ranks: Vec<u32>,
 }
 
 /// A group that a slot belongs to, and its position there, from 1.

@@ -168,6 +168,7 @@ impl Compiler<'_> {
             Node::Unknown => self.add_gap(node, 0),
             Node::Leaf(Leaf::Disabled) => {}
             Node::Leaf(leaf) => self.add_leaf(node, leaf),
+            Node::Member { .. } => unreachable!("a symbolic search makes no member choices"),
             Node::Choose { children } => {
                 for (pick, &child) in self.rules.forest.choices(children).iter().enumerate() {
                     self.picks.push(pick as u32);

@@ -16,7 +16,7 @@
 use super::images::{Permutation, Symmetry};
 use super::orbit::SymmetryScratch;
 use crate::layout::Layout;
-use crate::rules::{Leaf, RuleSet, TreeKind};
+use crate::rules::{Leaf, RuleSet, Tree, TreeKind};
 
 pub struct ConcreteStep {
     pub tree: u32,
@@ -98,7 +98,10 @@ fn find_link(
 fn successors(rules: &RuleSet, tree: u32, values: &[u32]) -> Vec<(Vec<u32>, Vec<u32>)> {
     // A leaf without an outcome, as when the method raised, has no successor.
     let mut observe = |observation| rules.evaluate_observation(values, observation);
-    let branches = rules.enabled_branches(tree, &mut observe).unwrap_or_default();
+    let Tree { root, former_root, .. } = rules.forest.trees[tree as usize];
+    let mut roots = former_root.into_iter().chain([root]);
+    let branches =
+        roots.find_map(|root| rules.enabled_branches(root, &mut observe, None).ok()).unwrap_or_default();
     let after = |(picks, leaf)| {
         let Leaf::Outcome(outcome) = leaf else { return None };
         let mut after = values.to_vec();

@@ -5,13 +5,89 @@
 //! the functions here take a callback `observe`, which returns the value of each observation.
 
 use crate::expand::MissingUpdate;
-use crate::rules::{Gap, Leaf, Node, NodeId, Observation, RuleSet, WalkEnd};
+use crate::rules::{Gap, Leaf, NO_MEMBER, Node, NodeId, Observation, Positions, RuleSet, WalkEnd};
 
 /// The picks of a path through a tree, and its leaf.
 pub type TreeBranch = (Vec<u32>, Leaf);
 
 /// A list of (slot, new value) pairs, sorted by slot.
 pub type Change = Vec<(u32, u32)>;
+
+/// Restricts an evaluation to the branches that choose exactly these members, in this order.
+pub struct Selection {
+    /// Their slots, which are not 0.
+    pub members: Vec<u32>,
+    /// The evaluation adds the groups from which these branches could choose a further member.
+    pub open_groups: Vec<u32>,
+}
+
+/// Collects the branches of a tree.
+struct Collector<'a> {
+    rules: &'a RuleSet,
+    observe: &'a mut dyn FnMut(Observation) -> u32,
+    selection: Option<&'a mut Selection>,
+    picks: Vec<u32>,
+    branches: Vec<TreeBranch>,
+}
+
+impl Collector<'_> {
+    /// Adds the branches at and below the end of a walk. After a gap, `picks` lead to it.
+    fn collect(&mut self, end: WalkEnd) -> Result<(), Gap> {
+        match end {
+            WalkEnd::Leaf(Leaf::Disabled) => {}
+            WalkEnd::Leaf(leaf) => {
+                if self
+                    .selection
+                    .as_ref()
+                    .is_none_or(|selection| selection.members.len() == self.count_members())
+                {
+                    self.branches.push((self.picks.clone(), leaf));
+                }
+            }
+            WalkEnd::Gap(gap) => return Err(gap),
+            WalkEnd::Choice(choice) => {
+                for pick in self.list_picks(choice) {
+                    self.picks.push(pick);
+                    let (end, _) = self.rules.forest.walk_child(choice, pick, &mut *self.observe);
+                    self.collect(end)?;
+                    self.picks.pop();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn count_members(&self) -> usize {
+        self.picks.iter().filter(|&&pick| pick > NO_MEMBER).count()
+    }
+
+    fn list_picks(&mut self, choice: NodeId) -> Vec<u32> {
+        match self.rules.forest.node(choice) {
+            Node::Choose { children } => (0..self.rules.forest.choices(children).len() as u32).collect(),
+            Node::Member { group, .. } => {
+                let mut positions = self.list_members(group);
+                self.rules.groups[group as usize].arrange(&mut positions);
+                positions.iter().map(|position| NO_MEMBER + position).collect()
+            }
+            _ => unreachable!("a walk stops with Choice at choices only"),
+        }
+    }
+
+    fn list_members(&mut self, group: u32) -> Positions {
+        let chosen = self.count_members();
+        let Some(selection) = &mut self.selection else {
+            let next = |&after: &u32| {
+                Some((self.observe)(Observation::Next { group, after })).filter(|&next| next != 0)
+            };
+            return std::iter::successors(Some(0), next).skip(1).collect();
+        };
+        if let Some(&slot) = selection.members.get(chosen) {
+            return self.rules.find_position(group, slot).into_iter().collect();
+        }
+        selection.open_groups.push(group);
+        Positions::new()
+    }
+}
 
 impl RuleSet {
     /// Evaluates an observation. Slots beyond the end of `values` hold 0.
@@ -33,47 +109,28 @@ impl RuleSet {
         }
     }
 
-    /// Returns all branches of `tree` that are not disabled. Fails with the first gap and the picks that lead
-    /// to it.
+    /// Returns the branches below a root that are not disabled. Fails with the first gap and the picks that
+    /// lead to it.
     pub(crate) fn enabled_branches(
         &self,
-        tree: u32,
+        root: NodeId,
         observe: &mut dyn FnMut(Observation) -> u32,
+        selection: Option<&mut Selection>,
     ) -> Result<Vec<TreeBranch>, (Gap, Vec<u32>)> {
-        let mut branches = Vec::new();
-        self.collect_branches(
-            self.forest.trees[tree as usize].root,
-            &mut Vec::new(),
-            observe,
-            &mut branches,
-        )?;
-        Ok(branches)
+        let end = self.forest.walk(root, &mut *observe);
+        let mut collector =
+            Collector { rules: self, observe, selection, picks: Vec::new(), branches: Vec::new() };
+        match collector.collect(end) {
+            Ok(()) => Ok(collector.branches),
+            Err(gap) => Err((gap, collector.picks)),
+        }
     }
 
-    /// Adds the branches below the node `from`, to which `picks` lead.
-    fn collect_branches(
-        &self,
-        from: NodeId,
-        picks: &mut Vec<u32>,
-        observe: &mut dyn FnMut(Observation) -> u32,
-        branches: &mut Vec<TreeBranch>,
-    ) -> Result<(), (Gap, Vec<u32>)> {
-        match self.forest.walk(from, &mut *observe) {
-            WalkEnd::Leaf(Leaf::Disabled) => {}
-            WalkEnd::Leaf(leaf) => branches.push((picks.clone(), leaf)),
-            WalkEnd::Gap(gap) => return Err((gap, picks.clone())),
-            WalkEnd::Choice(node) => {
-                let Node::Choose { children } = self.forest.node(node) else {
-                    unreachable!("a walk stops with Choice at choices only")
-                };
-                for (pick, &child) in self.forest.choices(children).iter().enumerate() {
-                    picks.push(pick as u32);
-                    self.collect_branches(child, picks, observe, branches)?;
-                    picks.pop();
-                }
-            }
-        }
-        Ok(())
+    /// Returns the picks that lead to the first gap that a tree has in a state.
+    pub fn find_gap(&self, tree: u32, values: &[u32]) -> Option<Vec<u32>> {
+        let mut observe = |observation| self.evaluate_observation(values, observation);
+        let root = self.forest.trees[tree as usize].root;
+        self.enabled_branches(root, &mut observe, None).err().map(|(_, picks)| picks)
     }
 
     /// Returns the values that an outcome writes: `slot 2 := 1` and an increment of slot 0, which holds 4,

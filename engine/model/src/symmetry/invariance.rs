@@ -15,13 +15,18 @@
 //! there is `s1.term` here. So the result of the check depends only on the values that it read in the
 //! original state. `RuleSet::learn_symmetry_check` caches it in a decision tree of its own, which the search
 //! evaluates like an invariant.
+//!
+//! If the method makes member choices, so does the check: the branches that choose one member are compared with
+//! those that choose its image. Only if these differ are all branches compared at once.
 
 use dscheck_util::sorting::SharedSort;
 
-use super::evaluation::{Change, TreeBranch};
+use super::evaluation::{Change, Selection, TreeBranch};
 use super::images::{Permutation, Symmetry};
 use crate::expand::{Miss, MissingUpdate};
-use crate::rules::{Contradiction, Leaf, Observation, PathEntry, RuleSet, TreeKind};
+use crate::rules::{
+    Contradiction, Leaf, NO_MEMBER, Observation, PathEntry, RuleSet, TreeKind, encode_member_label,
+};
 
 /// What Python must compute before a symmetry check can finish.
 pub enum MissingRule {
@@ -44,18 +49,34 @@ impl RuleSet {
         values: &[u32],
         abstract_symmetry: Option<&Symmetry>,
     ) -> Result<(), MissingRule> {
+        while let Some(picks) = self.find_gap(tree, values) {
+            self.learn_symmetry_branch(tree, values, &picks, abstract_symmetry)?;
+        }
+        Ok(())
+    }
+
+    fn learn_symmetry_branch(
+        &mut self,
+        tree: u32,
+        values: &[u32],
+        picks: &[u32],
+        abstract_symmetry: Option<&Symmetry>,
+    ) -> Result<(), MissingRule> {
         let (Some(symmetry), TreeKind::StepSymmetry(subject) | TreeKind::PropertySymmetry(subject)) =
             (&self.symmetry, self.forest.trees[tree as usize].kind)
         else {
             unreachable!("the tree is a symmetry check, so symmetry reduction is on")
         };
         let mut check = SymmetryCheck::new(self, symmetry, abstract_symmetry, values);
-        let is_invariant = check.find_asymmetry(subject)?.is_none();
-        let SymmetryCheck { observed, assumed_fixed, .. } = check;
-        let path: Vec<PathEntry> = observed
+        let is_invariant = check.check_branch(subject, picks)?;
+        let SymmetryCheck { observed, assumed_fixed, choices, .. } = check;
+        let mut path: Vec<PathEntry> = observed
             .into_iter()
             .map(|(observation, value)| (i64::from(self.intern_observation(observation)), value))
             .collect();
+        for (position, entry) in choices.into_iter().rev() {
+            path.insert(position, entry);
+        }
         self.symmetry.iter_mut().for_each(|symmetry| {
             symmetry.assume_fixed(&assumed_fixed);
             symmetry.comparisons += u64::from(symmetry.order);
@@ -77,6 +98,10 @@ pub struct SymmetryCheck<'a> {
     observed: Vec<(Observation, u32)>,
     /// The slots of which `recorded_effects` has assumed that no permutation changes them or their values.
     assumed_fixed: Vec<u32>,
+    /// The branches that are compared; `None` for all.
+    selection: Option<Selection>,
+    /// The member choices so far, each with the number of observations before it.
+    choices: Vec<(usize, PathEntry)>,
 }
 
 impl<'a> SymmetryCheck<'a> {
@@ -93,7 +118,36 @@ impl<'a> SymmetryCheck<'a> {
             values,
             observed: Vec::new(),
             assumed_fixed: Vec::new(),
+            selection: None,
+            choices: Vec::new(),
         }
+    }
+
+    /// Compares the branches that choose no member, and then those that choose the members of `picks`, with
+    /// one more each time.
+    fn check_branch(&mut self, tree: u32, picks: &[u32]) -> Result<bool, MissingRule> {
+        let mut members = Vec::new();
+        loop {
+            self.selection = Some(Selection { members: members.clone(), open_groups: Vec::new() });
+            let is_invariant = self.find_asymmetry(tree)?.is_none();
+            let Selection { open_groups, .. } = self.selection.take().expect("it has been set");
+            if !is_invariant {
+                return Ok(self.find_asymmetry(tree)?.is_none());
+            }
+            let Some(member) = self.choose_member(open_groups, picks) else { return Ok(true) };
+            members.push(member);
+        }
+    }
+
+    /// Makes a member choice for each of the groups, until one gives a member. Returns its slot.
+    fn choose_member(&mut self, mut groups: Vec<u32>, picks: &[u32]) -> Option<u32> {
+        groups.sort_unstable();
+        groups.dedup();
+        groups.into_iter().find_map(|group| {
+            let pick = picks.get(self.choices.len()).copied().unwrap_or(NO_MEMBER);
+            self.choices.push((self.observed.len(), (encode_member_label(group), pick)));
+            (pick != NO_MEMBER).then(|| self.rules.groups[group as usize].slot_at(pick - NO_MEMBER))
+        })
     }
 
     /// Returns the first permutation under which `tree` is not invariant in this state.
@@ -114,33 +168,58 @@ impl<'a> SymmetryCheck<'a> {
         permutation: &[u32],
         inverse: &[u32],
     ) -> Result<bool, MissingRule> {
-        let (rules, symmetry) = (self.rules, self.symmetry);
-        let permuted_tree = symmetry.permute_tree(permutation, tree);
-        let original = rules.enabled_branches(tree, &mut |observation| self.observe(observation)).map_err(
-            |(gap, picks)| {
-                MissingRule::Footprint(Miss { gap, tree, picks, values: self.values.to_vec(), direct: None })
-            },
-        )?;
-        let permuted = rules
-            .enabled_branches(permuted_tree, &mut |observation| {
-                self.observe_permuted(permutation, inverse, observation)
-            })
-            .map_err(|(gap, picks)| {
-                let values = symmetry.permute_state(permutation, self.values);
-                MissingRule::Footprint(Miss { gap, tree: permuted_tree, picks, values, direct: None })
-            })?;
-        match rules.forest.trees[tree as usize].kind {
+        let original = self.list_original_branches(tree)?;
+        let permuted = self.list_permuted_branches(tree, permutation, inverse)?;
+        match self.rules.forest.trees[tree as usize].kind {
             TreeKind::Step => self.have_same_effects(&original, &permuted, permutation, inverse),
             TreeKind::Mapping => {
                 Ok(self.mapped_values(&original, Some(permutation)) == self.mapped_values(&permuted, None))
             }
             _ => {
+                // With member choices, a predicate has several branches, and is true if all are.
                 let results = |branches: &[TreeBranch]| {
-                    branches.iter().map(|(_, leaf)| comparable_result(*leaf)).collect::<Vec<_>>()
+                    branches.iter().map(|(_, leaf)| comparable_result(*leaf)).find(|&result| result != 1)
                 };
                 Ok(results(&original) == results(&permuted))
             }
         }
+    }
+
+    fn list_original_branches(&mut self, tree: u32) -> Result<Vec<TreeBranch>, MissingRule> {
+        let (rules, mut selection) = (self.rules, self.selection.take());
+        let root = rules.forest.trees[tree as usize].root;
+        let branches =
+            rules.enabled_branches(root, &mut |observation| self.observe(observation), selection.as_mut());
+        self.selection = selection;
+        branches.map_err(|(gap, picks)| {
+            MissingRule::Footprint(Miss { gap, tree, picks, values: self.values.to_vec(), direct: None })
+        })
+    }
+
+    /// Evaluates the image of a tree on the permuted state, with the images of the selected members.
+    fn list_permuted_branches(
+        &mut self,
+        tree: u32,
+        permutation: &[u32],
+        inverse: &[u32],
+    ) -> Result<Vec<TreeBranch>, MissingRule> {
+        let (rules, symmetry) = (self.rules, self.symmetry);
+        let tree = symmetry.permute_tree(permutation, tree);
+        let mut image = self.selection.as_ref().map(|selection| Selection {
+            members: selection.members.iter().map(|&slot| symmetry.permute_slot(permutation, slot)).collect(),
+            open_groups: Vec::new(),
+        });
+        let mut observe = |observation| self.observe_permuted(permutation, inverse, observation);
+        let branches =
+            rules.enabled_branches(rules.forest.trees[tree as usize].root, &mut observe, image.as_mut());
+        if let (Some(selection), Some(image)) = (&mut self.selection, image) {
+            let sources = image.open_groups.iter().map(|&group| symmetry.permute_group(inverse, group));
+            selection.open_groups.extend(sources);
+        }
+        branches.map_err(|(gap, picks)| {
+            let values = symmetry.permute_state(permutation, self.values);
+            MissingRule::Footprint(Miss { gap, tree, picks, values, direct: None })
+        })
     }
 
     /// Returns whether permuting the effects of a step's `original` branches gives those of the `permuted`

@@ -79,6 +79,11 @@ class EntryBuffer:
         """After the first use of all entries, the dict. It replaces `_used` and `_removed`."""
         self._change_count = 0
 
+    @property
+    def has_stored_keys(self) -> bool:
+        """Whether it is certain that the dict still has the keys of the state."""
+        return self._whole is None and not self._change_count
+
     def has(self, name: Hashable) -> bool:
         if self._whole is not None:
             return name in self._whole

@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from operator import or_
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from dscheck.checker.notation.context import setting
 from dscheck.common.errors import ModelError
@@ -110,8 +110,12 @@ class NeedsPrecision(ModelError):  # noqa: N818 - the model is not wrong
         self.precision = precision or Precision()
 
 
+MEMBERS: Final = "<members>"
+"""Among the labels of what a search must not split, it turns off all member choices."""
+
+
 class CannotSplit(NeedsPrecision):
-    """A search has split some values or invariants into parts, and must start again with these whole."""
+    """A search has split some values or methods into parts, and must start again with these whole."""
 
     def __init__(self, labels: Iterable[str]) -> None:
         self.labels = frozenset(labels)

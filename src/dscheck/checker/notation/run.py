@@ -144,6 +144,10 @@ class Loop(ABC):
         """Like `Run.list_in_flight`, but it may omit messages that the loop's condition rejects."""
 
     @abstractmethod
+    def select(self, collection: Collection, *, is_over_items: bool) -> Collection:
+        """Return a part of a collection that has all members, or keys of items, which the loop may need."""
+
+    @abstractmethod
     def skips_entry(self, place: Place, has_key: bool, is_value: bool) -> bool:
         """Return whether the loop's condition rejects the entry of a table at `place`.
 

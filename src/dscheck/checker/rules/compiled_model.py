@@ -7,16 +7,17 @@ instance's decision tree. The subclass `System` decides which instances exist.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Container, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
 from traceback import format_exception_only
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from dscheck._engine import Contradiction, Rules
 from dscheck.checker.notation.copies import check_live_copies
+from dscheck.checker.notation.precision import MEMBERS, CannotSplit, NeedsPrecision
 from dscheck.checker.notation.printing import Printed, capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
@@ -105,6 +106,11 @@ class CompiledModel(ABC):
         self.instances: list[Instance] = []
         self.retired: set[int] = set()
         """The invariants that the engine no longer evaluates, since it has their conjuncts."""
+        self.may_narrow = unsplit is not None and MEMBERS not in unsplit
+        self.narrowed: dict[int, Callable[[TrackedRun], Any]] = {}
+        """The trees whose footprints may have member choices, each with the `perform` that makes these."""
+        self.member_methods: set[str] = set()
+        """The names of the methods whose footprints have any."""
         self.errors: list[BaseException] = []
         """The exceptions that the model raised, by the engine's number."""
         self.python_calls = 0
@@ -187,6 +193,35 @@ class CompiledModel(ABC):
             self._confirm_error(footprint.error, tree, observe, picks, state)
         return footprint
 
+    def run_narrowed(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
+        """Run a tree of `narrowed` with member choices. The caller must confirm an exception."""
+        try:
+            footprint = self._watch(tree, observe, picks, is_narrowed=True)
+        except NeedsPrecision:
+            raise
+        except ModelError:  # the method as it was written decides whether that is a misuse
+            raise CannotSplit([self.instances[tree].name]) from None
+        if footprint.run.needs_all_members:
+            raise CannotSplit([self.instances[tree].name])
+        return footprint
+
+    def _fill_gaps(self, tree: int, observe: Observe, state: list[int]) -> Iterator[Footprint]:
+        """Yield the footprints that a tree of `narrowed` lacks in a state. The caller must add each at once."""
+        while (picks := self.rules.find_gap(tree, state)) is not None:
+            footprint = self.run_narrowed(tree, observe, picks)
+            if footprint.error is not None:
+                self._find_raising_picks(tree, state)
+            if footprint.run.has_chosen_member:
+                self.member_methods.add(self.instances[tree].name)
+            yield footprint
+
+    def _find_raising_picks(self, tree: int, state: State) -> list[int]:
+        """Return the picks of the first run that raises without member choices, after a narrowed one has."""
+        for footprint in self.runs(tree, state):
+            if footprint.error is not None:
+                return footprint.run.picks
+        raise CannotSplit([self.instances[tree].name])
+
     def _confirm_error(
         self, error: BaseException, tree: int, observe: Observe, picks: Sequence[int], state: State | None
     ) -> None:
@@ -198,10 +233,13 @@ class CompiledModel(ABC):
         abstract = self.spec.encoding if self.spec else None
         return perform_decoded(self.instances[tree], self.encoding, abstract, states, picks)
 
-    def _watch(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
+    def _watch(
+        self, tree: int, observe: Observe, picks: Sequence[int], *, is_narrowed: bool = False
+    ) -> Footprint:
         instance, surroundings = self.instances[tree], self.surroundings
         run = self._new_run(instance, observe, picks)
         run.has_part_proxies = True
+        run.observer.chooses_members = is_narrowed
         if surroundings is None:
             return self._perform(tree, run, picks)
         # A hit in a memoised function would hide a read of a variable from the footprint, so the run must
@@ -221,10 +259,11 @@ class CompiledModel(ABC):
         # property or a mapping. It is then the part of the run that reads this tree's state.
         recorder = run.observer
         result, error, leaf, effects = None, None, DISABLED, NO_EFFECTS
+        perform = self.narrowed[tree] if recorder.chooses_members else instance.perform
         has_returned = False
         try:
             with self.model.layout.lock, running(run):
-                result = instance.perform(recorder)
+                result = perform(recorder)
                 has_returned = True
         except Disabled:
             pass
@@ -292,7 +331,7 @@ class CompiledModel(ABC):
         if instance.step_observations is not None:
             return HalfRun(self.encoding, instance.step_observations, observe, instance.name)
         if instance.kind in PREDICATES or instance.kind in (CONJUNCT, VIEW):
-            return ReadOnlyRun(self.encoding, observe, instance.name)
+            return ReadOnlyRun(self.encoding, observe, instance.name, picks)
         if instance.kind == "refines":
             abstract = TrackedRun(self._refined.encoding, observe_state(self._refined.encoding.default))
             return RefinementRun(ReadOnlyRun(self.encoding, observe, instance.name), abstract, instance.name)

@@ -6,6 +6,7 @@ where the other ended, they diverge.
 
 from __future__ import annotations
 
+from dscheck._engine import FIRST_MEMBER_LABEL
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.instances import Instance
 from dscheck.checker.rules.slot_table import Slots
@@ -22,6 +23,8 @@ def describe_divergence(slots: Slots, expected: int | None, actual: int | None) 
 def _describe_code(slots: Slots, code: int | None) -> str:
     if code is None:
         return "ended"
+    if code <= FIRST_MEMBER_LABEL:
+        return "listed a collection"
     return f"chose between {-code} options" if code < 0 else f"observed {slots.describe(code)}"
 
 

@@ -340,6 +340,8 @@ class Group:
         self.number = rules.add_group()
         self.places: list[Place] = []
         self.slots: list[int] = []
+        self.ranked_count = 0
+        """The number of places whose order the engine knows."""
         self._next: dict[int, Observation] = {}
         self.size = Observation(
             rules.observe_size(self.number),

@@ -152,6 +152,17 @@ class Slots:
     def sort(self, places: Iterable[Place]) -> list[Place]:
         return sorted(places, key=self._key_orders.__getitem__)
 
+    def rank_members(self, group: Group, collection: Collection) -> None:
+        """Give the engine the order in which a collection lists the places of a group, for member choices."""
+        if group.ranked_count == len(group.places):
+            return
+        group.ranked_count, places = len(group.places), self.sort(group.places)
+        if listed := collection.universe or collection.declared_keys:
+            positions = {member: position for position, member in enumerate(listed)}
+            places.sort(key=lambda place: positions.get(place.key, len(listed)))
+        ranks = {place: rank for rank, place in enumerate(places)}
+        self._rules.rank_members(group.number, [ranks[place] for place in group.places])
+
     def all(self, start: int = 0) -> list[Slot]:
         """Return the slots from this number on."""
         return self._by_number[start:]

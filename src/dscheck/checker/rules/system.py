@@ -12,14 +12,17 @@ symmetry reduction and the audits.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from itertools import groupby
+from functools import cached_property
+from itertools import groupby, pairwise
 from operator import itemgetter
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
 from dscheck._compat.translation import translate_name
+from dscheck._engine import NO_MEMBER
 from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
@@ -49,19 +52,25 @@ from dscheck.checker.rules.instances import (
 )
 from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
-from dscheck.checker.rules.slot import State, state_at
+from dscheck.checker.rules.slot import Observe, State, state_at
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.instances import EngineFinding
+    from dscheck.checker.rules.members.steps import ActionNarrower
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
+    from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.common.limits import Budget
 
 MIN_SPLIT_COST: Final = 3_000
 """An invariant is split once its tracked runs have cost this much, which is half its first allowance."""
+MIN_NARROWING_COST: Final = 1_500
+"""The same for narrowing an action, which is cheaper."""
+_MAX_NARROWING_TRIALS: Final = 16
+"""The most states in which an action is tried. A guard may fail before it gets to a collection."""
 
 
 class System(CompiledModel):
@@ -106,6 +115,7 @@ class System(CompiledModel):
         self.audit_seconds: dict[str, float] = {}
         self._unsplit = unsplit
         self._tried_splitting: set[str] = set()
+        self._narrowing_trials: Counter[str] = Counter()
         self._checked_orders = 0
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
@@ -222,7 +232,7 @@ class System(CompiledModel):
                 self.identity_audit.sample(tree, state)
                 with self.profiler.tally_of(self.instances[tree]) as tally:
                     has_met_order = False
-                    for footprint in self._branches(tree, tally.sample(observe_state(state)), picks, state):
+                    for footprint in self._answer(tree, tally.sample(observe_state(state)), picks, state):
                         self.python_calls += 1
                         tally.tracked_runs += 1
                         self.direct.policy.count_tracked_run(tree, footprint)
@@ -233,8 +243,14 @@ class System(CompiledModel):
             if self._unsplit is not None:
                 for tree, state, _ in reversed(misses):
                     self._split_if_costly(tree, state, self._unsplit)
+                    self._narrow_if_costly(tree, state, self._unsplit)
                 self._check_split_orders()
             self._update_permutations()
+
+    def _answer(self, tree: int, observe: Observe, picks: list[int], state: list[int]) -> Iterator[Footprint]:
+        if tree in self.narrowed:  # `picks` may be from before it was
+            return self._fill_gaps(tree, observe, state)
+        return self._branches(tree, observe, picks, state)
 
     def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
         """Extend the tables of updates. Each gap is an operator and a value code that its table lacks."""
@@ -268,6 +284,8 @@ class System(CompiledModel):
 
         self._tried_splitting.add(method.name)
         added = list(map(self._add_tree, list_conjuncts(self, method.trees, state)))
+        if self.may_narrow:
+            self.narrowed |= {conjunct: self.instances[conjunct].perform for conjunct in added}
         # The checks come after all conjuncts, so that a violation is not reported as an asymmetry.
         for conjunct in added if self.has_symmetry else ():
             self._add_symmetry_check(conjunct)
@@ -275,6 +293,36 @@ class System(CompiledModel):
             self.rules.retire(whole)
             self.retired.add(whole)
             method.is_eligible = False
+
+    def _narrow_if_costly(self, tree: int, state: State, unsplit: Container[str]) -> None:
+        if self.instances[tree].kind != "action" or tree in self.narrowed or not self.may_narrow:
+            return
+        method = self.direct.policy.method_of(tree)
+        if method.tracked_cost < MIN_NARROWING_COST or method.name in unsplit:
+            return
+        self._narrowing_trials[method.name] += 1
+        if self._narrowing_trials[method.name] > _MAX_NARROWING_TRIALS or not self.encoding.slots.groups():
+            return
+        if self._narrower.try_narrowing(method.trees, tree, state):
+            for restarted in method.trees:
+                self.rules.restart_tree(restarted)
+            method.forget_footprints()
+
+    @cached_property
+    def _narrower(self) -> ActionNarrower:
+        from dscheck.checker.rules.members.steps import ActionNarrower
+
+        return ActionNarrower(self)
+
+    def replace_member_picks(self, path: Sequence[EngineStep]) -> list[EngineStep]:
+        """Return a path of the engine with the picks that its actions take as they were written."""
+        steps = list(path[:1])
+        for (_, _, before), (tree, picks, after) in pairwise(path):
+            has_member = any(pick >= NO_MEMBER for pick in picks)
+            steps.append(
+                (tree, self._narrower.find_plain_picks(tree, before, picks) if has_member else picks, after)
+            )
+        return steps
 
     def _check_split_orders(self) -> None:
         """Shapes and conjuncts take the order of keys for fixed. Raise CannotSplit where it is not."""
@@ -289,12 +337,14 @@ class System(CompiledModel):
 
     def list_split_labels(self) -> set[str]:
         return {shape.label for shape in self.encoding.list_shapes()} | {
-            self.instances[tree].name for tree in self.retired
+            self.instances[tree].name for tree in (*self.retired, *self.narrowed)
         }
 
     def find_whole(self, path: Sequence[EngineStep], finding: EngineFinding) -> EngineFinding:
-        """Return the finding that the search would have had without conjuncts."""
+        """Return the finding that the search would have had without conjuncts and member choices."""
         kind, found, _ = finding
+        if kind == "fault" and found in self.narrowed and self.instances[found].kind in STEPS:
+            return kind, found, self._find_raising_picks(found, state_at(path, -1))
         if (
             self.retired
             and kind in ("always", "fault")

@@ -11,7 +11,7 @@ use super::BitmapIndex;
 use super::table::{Bitmap, Column, MAX_SECTIONS, SECTION_PATHS, Section, Table, is_ordinary};
 use crate::expand::{ObservedBits, Phase, Step, TreeSet};
 use crate::layout::{Layout, NO_SLOT};
-use crate::rules::{Children, Leaf, Node, NodeId, Observation, RuleSet, Tree, TreeKind};
+use crate::rules::{Children, Leaf, Node, NodeId, Observation, Positions, RuleSet, Tree, TreeKind};
 
 /// With more columns than this, walking the trees that have changed is faster.
 const MAX_COLUMNS: usize = 400;
@@ -107,7 +107,7 @@ impl<'a> Builder<'a> {
     fn build_table(&mut self, trees: &[u32]) -> Option<Table> {
         let mut walked = Vec::new();
         for &tree in trees {
-            let Tree { kind, root, footprints } = self.rules.forest.trees[tree as usize];
+            let Tree { kind, root, footprints, .. } = self.rules.forest.trees[tree as usize];
             if kind != TreeKind::Step && footprints > self.max_footprints {
                 walked.push(tree);
             } else {
@@ -140,6 +140,7 @@ impl<'a> Builder<'a> {
                     self.add_paths(tree, child, depth + 1)?;
                 }
             }
+            Node::Member { group, children } => self.add_members(tree, group, children, depth)?,
             Node::Observe { observation, children, .. } => match observation {
                 Observation::Slot(slot) => {
                     self.add_split(tree, Subject::Slot(slot), None, children, depth)?
@@ -228,6 +229,27 @@ impl<'a> Builder<'a> {
             self.spend(allowed.len())?;
             allowed[0] = paths.end..end;
             self.splits.push(Split { subject: Subject::Slot(slot), paths: paths.start..end, allowed });
+        }
+        Some(())
+    }
+
+    /// Adds the paths through a member choice. A slot's value 0 rules out those of its member.
+    fn add_members(&mut self, tree: u32, group: u32, children: Children, depth: usize) -> Option<()> {
+        let rules = self.rules;
+        let group = &rules.groups[group as usize];
+        self.has_choices |= rules.forest.trees[tree as usize].kind == TreeKind::Step;
+        let count_values = |position: u32| rules.slots[group.slot_at(position) as usize].size as usize;
+        let mut positions: Positions =
+            (1..=group.slots.len() as u32).filter(|&position| count_values(position) > 1).collect();
+        group.arrange(&mut positions);
+        for position in positions {
+            let paths = self.add_paths(tree, rules.forest.child(children, position), depth + 1)?;
+            if position != 0 {
+                let mut allowed = vec![paths.clone(); count_values(position)];
+                self.spend(allowed.len())?;
+                allowed[0] = paths.end..paths.end;
+                self.splits.push(Split { subject: Subject::Slot(group.slot_at(position)), paths, allowed });
+            }
         }
         Some(())
     }

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::expand::{Snapshot, Step, walk};
+use crate::expand::{Snapshot, Step, holds_for_all_members, walk};
 use crate::layout::{Field, Layout};
 use crate::rules::{Leaf, Tree, TreeKind, WalkEnd};
 
@@ -33,8 +33,10 @@ impl Table {
     pub fn has_exceptional_walk(&self, snapshot: &Snapshot, words: &[u64]) -> bool {
         self.walked.iter().any(|&tree| {
             let Tree { kind, root, .. } = snapshot.rules.forest.trees[tree as usize];
-            let WalkEnd::Leaf(Leaf::Outcome(result)) = walk(snapshot, root, words) else { return true };
-            !is_ordinary(kind, result)
+            match walk(snapshot, root, words) {
+                WalkEnd::Leaf(Leaf::Outcome(result)) => !is_ordinary(kind, result),
+                end => !holds_for_all_members(snapshot, end, words),
+            }
         })
     }
 }

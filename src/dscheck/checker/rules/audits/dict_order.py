@@ -363,7 +363,9 @@ class DictOrderAudit:
         If some were not kept, yield those in all stored states instead, if the probes suffice.
         """
         samples, system = self._select_samples(), self._system
-        if any(sample.stride > 1 for sample in samples):
+        # A member's footprint also serves states with other members, for which no run was kept.
+        has_members = not system.member_methods.isdisjoint(self._list_methods())
+        if has_members or any(sample.stride > 1 for sample in samples):
             count = len(self._select_trees(*STEPS, *PREDICATES))
             if (
                 isinstance(scope, StoredStates)

@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.runner import DirectRunner
 
-    _Footprint = tuple[int, Path, int]
-    """A tree, a path in it, and its leaf."""
+    _Footprint = tuple[int, Path, int, bool]
+    """A tree, a path in it, its leaf, and whether the run was narrowed."""
 
 _SAMPLE_AFTER_CHANGE = 1000
 """The footprints of the extended audit, for a model that has changed an object outside the state."""
@@ -63,10 +63,10 @@ def audit(
         surroundings.check()
         surroundings.check_before_calls()
     count = 0
-    for tree, path, leaf in _sample_footprints(system, sample, Random(seed)):
+    for footprint in _sample_footprints(system, sample, Random(seed)):
         if count == sample or budget.is_expired:
             break
-        _check_footprint(system, tree, path, leaf)
+        _check_footprint(system, *footprint)
         count += 1
     direct.audit(budget)
     if surroundings is not None and surroundings.changed:
@@ -106,7 +106,9 @@ def _track_direct_runs(
         if budget.is_expired:
             return
         if system.instances[tree].step_observations is None:  # the sample has only one state of a step
-            yield from ((tree, footprint.path, footprint.leaf) for footprint in system.runs(tree, state))
+            yield from (
+                (tree, footprint.path, footprint.leaf, False) for footprint in system.runs(tree, state)
+            )
 
 
 def _audit_changes(
@@ -152,7 +154,7 @@ def _repeat(
 
 
 def _sample_footprints(system: CompiledModel, sample: int | None, random: Random) -> Iterator[_Footprint]:
-    """Yield (tree, path, leaf) for the footprints that runs of Python methods have produced.
+    """Yield the footprints that runs of Python methods have produced.
 
     A sample has an equal quota for each tree. It prefers enabled runs, since a disabled one stops at a guard.
     """
@@ -164,9 +166,8 @@ def _sample_footprints(system: CompiledModel, sample: int | None, random: Random
         builtin_path = [(delivery.presence.number, 0)] if delivery else None
         learned = [(path, leaf) for path, leaf in system.rules.footprints(tree) if path != builtin_path]
         random.shuffle(learned)
-        enabled = [(tree, path, leaf) for path, leaf in learned if leaf != DISABLED]
-        disabled = [(tree, path, leaf) for path, leaf in learned if leaf == DISABLED]
-        yield from (enabled + disabled)[:quota]
+        learned.sort(key=lambda footprint: footprint[1] == DISABLED)
+        yield from ((tree, path, leaf, tree in system.narrowed) for path, leaf in learned[:quota])
 
 
 def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
@@ -184,7 +185,7 @@ def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
     return [tree for turn in zip_longest(*trees_by_method.values()) for tree in turn if tree is not None]
 
 
-def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int) -> None:
+def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int, is_narrowed: bool) -> None:
     results, slots = dict(path), system.encoding.slots
 
     def observe(observation: Observation) -> int:
@@ -195,7 +196,7 @@ def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int) ->
         return results[observation.number]
 
     picks = [picked for code, picked in path if code < 0]
-    rerun = system.run(tree, observe, picks)
+    rerun = (system.run_narrowed if is_narrowed else system.run)(tree, observe, picks)
     for expected, actual in zip_longest((code for code, _ in path), (code for code, _ in rerun.path)):
         if expected != actual:
             raise hidden_state_error(

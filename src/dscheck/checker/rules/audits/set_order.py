@@ -240,8 +240,8 @@ class SetOrderAudit:
 
     def _follows_from_footprints(self, subject: Subject, varied: set[tuple[Branch, ...]]) -> bool:
         """Return whether a comparison is also valid in the states in which the search has reused this run."""
-        if subject.tree in self._system.retired:  # the search has the footprints of its conjuncts
-            return False
+        if subject.tree in self._system.retired or subject.tree in self._system.narrowed:
+            return False  # the search has the footprints of its conjuncts or members
         own = Repeater(self._system, self._budget).evaluate(subject).branches
         return all(len(other) == len(own) and all(map(Branch.follows_from, other, own)) for other in varied)
 

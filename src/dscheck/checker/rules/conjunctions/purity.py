@@ -18,10 +18,12 @@ from functools import cached_property
 from types import FunctionType
 from typing import Any, Final
 
+from dscheck.checker.notation.actions import require
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.rules.variants import Definition
 from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
 
 _ITERATORS: Final = (enumerate, zip, reversed, map, filter, itertools.chain, itertools.pairwise)
@@ -42,10 +44,25 @@ _CONSUMERS: Final = (
     *_ITERATORS,
     *_COMBINATIONS,
 )
-_FUNCTIONS: Final = (*_CONSUMERS, len, abs, range, isinstance, type, super, bool, int, float, str, divmod, at)
+_FUNCTIONS: Final = (
+    *_CONSUMERS,
+    len,
+    abs,
+    range,
+    isinstance,
+    type,
+    super,
+    bool,
+    int,
+    float,
+    str,
+    repr,
+    divmod,
+    at,
+)
 _READING_METHODS: Final = frozenset(
     (
-        *("get", "keys", "values", "items", "count", "index", "copy", "startswith", "endswith"),
+        *("get", "keys", "values", "items", "elements", "count", "index", "copy", "startswith", "endswith"),
         *("issubset", "issuperset", "isdisjoint", "union", "intersection", "difference"),
         *("all", "pairs", "in_flight", "is_majority", *_LAZY),
     )
@@ -67,12 +84,20 @@ class Purity:
         files = {getattr(module, "__file__", None) or "" for module in modules}
         files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
         # Reading a defaultdict changes it.
-        has_defaults = any(type(visit.value) is defaultdict for visit in code.reached.values()) or any(
+        self._has_defaults = any(type(visit.value) is defaultdict for visit in code.reached.values()) or any(
             "defaultdict" in file.used_names for file in filter(None, map(read_model_file, files))
         )
-        self._is_known = not (code.gaps or has_defaults)
 
     def is_pure(self, function: FunctionType) -> bool:
+        return self._begin_check() and self._is_pure_function(function)
+
+    def is_pure_part(self, node: ast.expr, definition: Definition) -> bool:
+        """Test an iterable that is consumed at once, in a function that may be impure."""
+        scope = _build_scope(definition.node, definition.function)
+        return self._begin_check() and self._allows_all(ast.Starred(node, ast.Load()), scope)
+
+    def _begin_check(self) -> bool:
+        """Return whether the code that may run without a visible call is pure."""
         self._seen.clear()
         special = (
             one
@@ -81,7 +106,7 @@ class Purity:
             and not one.__name__.endswith("init__")
             and not _is_generated(one)
         )
-        return self._is_known and all(map(self._is_pure_function, (*special, function)))
+        return not self._code.gaps and all(map(self._is_pure_function, special))
 
     def _allows_attribute(self, name: str, *, is_called: bool) -> bool:
         members = list(filter(callable, map(_unwrap_member, self._code.list_by_name(name))))
@@ -90,23 +115,19 @@ class Purity:
         return all(self._allows_object(member, is_called=is_called) for member in members)
 
     def _is_pure_function(self, function: FunctionType) -> bool:
-        found = find_definition(function.__code__)
-        return found is not None and self._check(found[0], function.__globals__)
-
-    def _check(self, function: Function, namespace: dict[str, object]) -> bool:
-        if function in self._seen:
-            return True
-        self._seen.add(function)
-        if not isinstance(function, ast.FunctionDef):
+        node, _ = find_definition(function.__code__) or (None, "")
+        if not isinstance(node, ast.FunctionDef):
             return False
-        scope = (
-            vars(builtins)
-            | namespace
-            | dict.fromkeys([*list_parameters(function), *list_bound_names(function.body)])
-        )
-        parents = ast.walk(ast.Module(function.body, []))
+        if node in self._seen:
+            return True
+        self._seen.add(node)
+        return self._allows_all(ast.Module(node.body, []), _build_scope(node, function))
+
+    def _allows_all(self, root: ast.AST, scope: dict[str, object]) -> bool:
         return all(
-            self._allows(node, parent, scope) for parent in parents for node in ast.iter_child_nodes(parent)
+            self._allows(node, parent, scope)
+            for parent in ast.walk(root)
+            for node in ast.iter_child_nodes(parent)
         )
 
     def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object]) -> bool:
@@ -121,6 +142,8 @@ class Purity:
                 | ast.Attribute(ctx=ast.Store())
                 | ast.Subscript(ctx=ast.Store())
             ):
+                return False
+            case ast.Subscript() if self._has_defaults:
                 return False
             case ast.Attribute(attr=name):
                 return self._allows_attribute(name, is_called=is_called)
@@ -141,11 +164,17 @@ class Purity:
         if any(value is function for function in _FUNCTIONS):
             return True
         if isinstance(value, FunctionType):
-            return self._is_pure_function(value)
+            return value is not require and self._is_pure_function(value)
         if isinstance(value, type):
             is_record = is_dataclass(value) and not hasattr(value, "__post_init__")
             return not is_called or is_record or issubclass(value, tuple) or isinstance(value, EnumType)
         return not (is_called or callable(value))
+
+
+def _build_scope(node: ast.FunctionDef, function: FunctionType) -> dict[str, object]:
+    """Return the object of each name in a function; None for one that is not global."""
+    own = [*list_parameters(node), *list_bound_names(node.body), *function.__code__.co_freevars]
+    return vars(builtins) | function.__globals__ | dict.fromkeys(own)
 
 
 def _is_generated(function: FunctionType) -> bool:

@@ -2,7 +2,7 @@
 
     a and b, not (a or b)              one for each operand
     guard or (a and b)                 `guard or a`, and `guard or b`
-    all(...), not any(...), for        one for each element, if all states have the same ones
+    all(...), not any(...), for        one for each element, if all states have the same ones; else a narrowed one
     if not a: return False             one for each such statement, after the assignments that it needs
     self.helper(x)                     one for each conjunct of the helper
 
@@ -17,17 +17,16 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from copy import copy
 from itertools import islice
 from types import FunctionType, MethodType
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.dicts import TrackedDict
 from dscheck.checker.notation.sequences import TrackedList
 from dscheck.checker.notation.values import is_value, key
-from dscheck.common.generated_code import bind_code, compile_function, fill
-from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, register_definition
-
-N = TypeVar("N", bound=ast.AST)
+from dscheck.checker.rules.members.narrowing import Narrower
+from dscheck.checker.rules.variants import Definition
+from dscheck.common.generated_code import fill, fill_expression, replace_fields
+from dscheck.common.syntax import list_bound_names, list_parameters
 
 MAX_CONJUNCTS: Final = 256
 _MAX_CALL_DEPTH: Final = 4
@@ -58,44 +57,32 @@ class Context(NamedTuple):
 class Conjunct(NamedTuple):
     context: Context
     code: ast.expr | list[ast.stmt]
+    narrowed: ast.expr | None = None
+    """If `code` is the iterable of a loop: what takes its place in the runs that choose members."""
 
 
 class Splitter:
     """Splits one function. `run_trial` calls a variant of the invariant, and returns what it has `Found`."""
 
     def __init__(
-        self, function: FunctionType, run_trial: Callable[[FunctionType], Any], depth: int = 0
+        self, definition: Definition, run_trial: Callable[[FunctionType], Any], depth: int = 0
     ) -> None:
-        definition, self._class_name = find_definition(function.__code__) or (None, "")
-        assert isinstance(definition, ast.FunctionDef), "a pure function has source"
-        self._definition = definition
-        self._function, self._run_trial, self._depth = function, run_trial, depth
-        self._locals = [*list_parameters(self._definition), *list_bound_names(self._definition.body)]
+        self._definition, self._run_trial, self._depth = definition, run_trial, depth
 
     def split(self, context: Context) -> Iterator[Conjunct]:
         """The context takes a function."""
+        node = self._definition.node
         return self._split_block(
-            self._definition.body,
-            context.enter(self._define),
-            {*list_parameters(self._definition)},
-            is_last=True,
+            node.body, context.enter(self._definition.compile), {*list_parameters(node)}, is_last=True
         )
-
-    def _define(self, body: list[ast.stmt]) -> FunctionType:
-        # A name stays local even without its assignments, so that reading it raises.
-        declared = [one for name in self._locals for one in fill("NAME: None", self._definition, NAME=name)]
-        definition, original = _replace(self._definition, body=[*declared, *body]), self._function
-        code = compile_function(definition, original.__code__, self._class_name)
-        register_definition(code, definition, self._class_name, original.__code__)
-        function = bind_code(code, original)
-        function.__defaults__, function.__kwdefaults__ = original.__defaults__, original.__kwdefaults__
-        return function
 
     def _find_value(self, node: ast.expr, context: Context, examine: Callable[[Any], Any]) -> Any:
         def report(value: Any) -> None:
             raise Found(examine(value))
 
-        return self._run_trial(context.complete(_fill("REPORT(VALUE)", node, REPORT=report, VALUE=node)))
+        return self._run_trial(
+            context.complete(fill_expression("REPORT(VALUE)", node, REPORT=report, VALUE=node))
+        )
 
     # -- statements. `bound` has the locals that may have a value before them.
 
@@ -128,7 +115,7 @@ class Splitter:
 
     def _split_statement(self, node: ast.stmt, context: Context, bound: set[str]) -> Iterator[Conjunct]:
         def at(field: str) -> Context:
-            return context.enter(lambda inner: [_replace(node, **{field: inner})])
+            return context.enter(lambda inner: [replace_fields(node, **{field: inner})])
 
         match node:
             case ast.Return(ast.expr() as value):
@@ -144,7 +131,7 @@ class Splitter:
                 for element, selected in selections:
 
                     def wrap(inner: list[ast.stmt], selected: ast.expr = selected) -> list[ast.stmt]:
-                        return [_replace(node, iter=selected, body=inner)]
+                        return [replace_fields(node, iter=selected, body=inner)]
 
                     yield from self._split_block(
                         body, context.enter(wrap, 0, elements=(element,)), bound | _list_names([target])
@@ -159,20 +146,24 @@ class Splitter:
         match node:
             case ast.UnaryOp(ast.Not(), operand):
                 yield from self._split_expression(
-                    operand, context.enter(lambda inner: _replace(node, operand=inner)), wanted=not wanted
+                    operand,
+                    context.enter(lambda inner: replace_fields(node, operand=inner)),
+                    wanted=not wanted,
                 )
             case ast.BoolOp(operator, [*first, last]) if isinstance(operator, ast.And) == wanted:
                 for index, operand in enumerate(first, 1):
-                    inner = context.enter(lambda value: _fill("not not VALUE", node, VALUE=value), index)
+                    inner = context.enter(
+                        lambda value: fill_expression("not not VALUE", node, VALUE=value), index
+                    )
                     yield from self._split_expression(operand, inner, wanted=wanted)
                 yield from self._split_expression(last, context.enter(copy, 0), wanted=wanted)
             case ast.BoolOp(_, [*guards, last]):
-                inner = context.enter(lambda value: _replace(node, values=[*guards, value]))
+                inner = context.enter(lambda value: replace_fields(node, values=[*guards, value]))
                 yield from self._split_expression(last, inner, wanted=wanted)
-            case ast.Call(ast.Name(name), [ast.GeneratorExp() | ast.ListComp() as loop], []) if (
-                name == ("all" if wanted else "any") and name not in self._function.__globals__
-            ):
-                inner = context.enter(lambda value: _replace(node, args=[value]))
+            case ast.Call(ast.Name(name), [ast.GeneratorExp() | ast.ListComp() as loop], []) if name == (
+                "all" if wanted else "any"
+            ) and self._definition.is_builtin(name):
+                inner = context.enter(lambda value: replace_fields(node, args=[value]))
                 yield from self._split_comprehension(loop, 0, inner, wanted=wanted)
             case ast.Call() if wanted and self._depth < _MAX_CALL_DEPTH:
                 yield from self._split_call(node, context)
@@ -184,13 +175,14 @@ class Splitter:
     ) -> Iterator[Conjunct]:
         if level == len(loops := node.generators):
             yield from self._split_expression(
-                node.elt, context.enter(lambda value: _replace(node, elt=value)), wanted=wanted
+                node.elt, context.enter(lambda value: replace_fields(node, elt=value)), wanted=wanted
             )
             return
 
         def over(iterable: ast.expr) -> ast.GeneratorExp | ast.ListComp:
-            return _replace(
-                node, generators=[*loops[:level], _replace(loops[level], iter=iterable), *loops[level + 1 :]]
+            return replace_fields(
+                node,
+                generators=[*loops[:level], replace_fields(loops[level], iter=iterable), *loops[level + 1 :]],
             )
 
         selections, rest = self._select_elements(loops[level].iter, context.enter(over))
@@ -202,13 +194,13 @@ class Splitter:
 
     def _split_call(self, call: ast.Call, context: Context) -> Iterator[Conjunct]:
         callee = self._find_value(
-            call.func, context.enter(lambda value: _replace(call, func=value)), lambda one: one
+            call.func, context.enter(lambda value: replace_fields(call, func=value)), lambda one: one
         )
         arguments = call.args
         if type(callee) is MethodType and isinstance(call.func, ast.Attribute):
             # The receiver may be written as `super()`.
             is_constant = isinstance(callee.__self__, VariableOwner | type)
-            receiver = _fill(
+            receiver = fill_expression(
                 "(WRITTEN, SELF)[1]" if is_constant else "WRITTEN",
                 call,
                 WRITTEN=call.func.value,
@@ -218,13 +210,13 @@ class Splitter:
                 is_constant or getattr(callee.__self__.__class__, call.func.attr, None) is callee.__func__
             )
             callee, arguments = callee.__func__ if is_own else None, [receiver, *arguments]
-        if not _can_split(callee):
+        if (definition := Definition.find(callee)) is None:
             yield Conjunct(context, call)
             return
         inner = context.enter(
-            lambda part: _replace(call, func=_fill("PART", call, PART=part), args=arguments)
+            lambda part: replace_fields(call, func=fill_expression("PART", call, PART=part), args=arguments)
         )
-        yield from Splitter(callee, self._run_trial, self._depth + 1).split(inner)
+        yield from Splitter(definition, self._run_trial, self._depth + 1).split(inner)
 
     def _select_elements(
         self, node: ast.expr, context: Context
@@ -236,7 +228,7 @@ class Splitter:
                 container = mapping
         kind, elements = self._find_value(container, context, _list_elements) or ("", ())
         if not 0 < len(elements) <= MAX_CONJUNCTS or (container is not node and "dict" not in kind):
-            return [], [Conjunct(context, node)]
+            return [], list(self._split_iterable(node, context))
         template = {
             "dict": f"({_ENTRIES[view]},)",
             "dict variable": f"({_ENTRIES[view]},) if KEY in ITEMS else ()",
@@ -245,15 +237,30 @@ class Splitter:
             "other": "([*ITEMS][KEY],)",
         }[kind]
         selections = [
-            (one, _fill(template, node, ITEMS=container, KEY=ast.copy_location(ast.Constant(one), node)))
+            (
+                one,
+                fill_expression(
+                    template, node, ITEMS=container, KEY=ast.copy_location(ast.Constant(one), node)
+                ),
+            )
             for one in elements
         ]
         if kind != "dict variable":
             return selections, []
-        rest = _fill(
+        rest = fill_expression(
             "() if {*ITEMS} <= KEYS else ALL", node, ITEMS=container, KEYS=frozenset(elements), ALL=node
         )
         return selections, [Conjunct(context, rest)]
+
+    def _split_iterable(self, node: ast.expr, context: Context) -> Iterator[Conjunct]:
+        """Yield the conjuncts of a loop whose elements depend on the state."""
+        match node:
+            case ast.List(items) | ast.Tuple(items) if any(isinstance(one, ast.Starred) for one in items):
+                for index, item in enumerate(items, 1):
+                    part = item.value if isinstance(item, ast.Starred) else replace_fields(node, elts=[item])
+                    yield from self._split_iterable(part, context.enter(copy, index))
+            case _:
+                yield Conjunct(context, node, Narrower().narrow(node, self._definition))
 
 
 def _list_elements(container: Any) -> tuple[str, Sequence[Any]]:
@@ -270,13 +277,6 @@ def _list_elements(container: Any) -> tuple[str, Sequence[Any]]:
         distinct = {key(one): one for one in elements}
         return "values", list(distinct.values()) if len(elements) <= MAX_CONJUNCTS else ()
     return "other", () if isinstance(container, set | frozenset) else range(len(elements))
-
-
-def _can_split(callee: object) -> bool:
-    if type(callee) is not FunctionType or is_standard(callee.__module__) or hasattr(callee, "__wrapped__"):
-        return False
-    found = find_definition(callee.__code__)
-    return found is not None and isinstance(found[0], ast.FunctionDef)
 
 
 def _is_check(statement: ast.stmt) -> bool:
@@ -307,14 +307,3 @@ def _select_needed(before: list[ast.stmt], statements: list[ast.stmt]) -> list[a
 
 def _list_names(nodes: Sequence[ast.AST]) -> set[str]:
     return {inner.id for node in nodes for inner in ast.walk(node) if isinstance(inner, ast.Name)}
-
-
-def _replace(node: N, **fields: object) -> N:
-    vars(new := copy(node)).update(fields)
-    return new
-
-
-def _fill(template: str, place: ast.expr, **parts: object) -> ast.expr:
-    [statement] = fill(f"_ = {template}", place, **parts)
-    assert isinstance(statement, ast.Assign)
-    return statement.value

@@ -17,6 +17,7 @@ from dscheck.checker.rules.instances import CONJUNCT, ConjunctOf, Instance
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import Observation, Observe, State, View
+from dscheck.checker.rules.variants import Definition
 from dscheck.common.errors import recording_raised
 from dscheck.common.limits import raise_if_out_of_memory
 
@@ -33,22 +34,23 @@ def list_conjuncts(system: CompiledModel, trees: Sequence[int], state: State) ->
     read_before = read_by_largest = 0
     for tree in trees:
         whole = system.instances[tree]
-        splitter = Splitter(function, partial(_run_trial, system, whole, state))
+        splitter = Splitter(Definition(function), partial(_run_trial, system, whole, state))
         parts = list(islice(splitter.split(Context(lambda one: cast(FunctionType, one))), MAX_CONJUNCTS + 1))
         if len(conjuncts) + len(parts) > MAX_CONJUNCTS:
             return []
         count = _count_reads(system, whole, state, function)
         read_before += count
-        for context, code in parts:
+        for context, code, narrowed in parts:
             part = context.complete(code)
-            reads = _count_reads(system, whole, state, part)
+            tracked = context.complete(narrowed) if narrowed and system.may_narrow else part
+            reads = _count_reads(system, whole, state, tracked)
             read_by_largest += reads if 2 * reads > count else 0
             conjuncts.append(
                 replace(
                     whole,
                     kind=CONJUNCT,
                     source=_join(part, function),
-                    perform=partial(_evaluate, part, whole),
+                    perform=partial(_evaluate, tracked, whole),
                     conjunct=ConjunctOf(tree, context.position, context.elements),
                 )
             )
@@ -86,7 +88,7 @@ def _try_call(function: FunctionType, *arguments: Any) -> Any:
 
 def _run(system: CompiledModel, whole: Instance, observe: Observe, function: FunctionType) -> ReadOnlyRun:
     run = ReadOnlyRun(system.encoding, observe, whole.name)
-    run.has_part_proxies = True
+    run.has_part_proxies = run.chooses_members = True
     with run.layout.lock, running(run):
         _try_call(function, system.model, *whole.args)
     return run

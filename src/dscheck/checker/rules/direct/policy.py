@@ -21,6 +21,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, Final, Literal
 
+from dscheck._engine import FIRST_MEMBER_LABEL
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
 from dscheck.checker.rules.slot import Group, Slot
@@ -111,6 +112,13 @@ class Method:
     def is_compiled(self) -> bool:
         return 2 * self.compiled_runs > self.direct_runs
 
+    def forget_footprints(self) -> None:
+        """Give it a new allowance, since its trees begin again."""
+        self.tracked_runs = self.tracked_cost = 0
+        self.results.clear()
+        self.last_paths.clear()
+        self._estimate = 0, inf
+
     def count_values(self, slots: Slots) -> int:
         """Return the most values that one of the slots in its `results` has had."""
         subjects = map(slots.find_subject, (code for code in self.results if code >= 0))
@@ -133,7 +141,9 @@ class Method:
     def _count_alternatives(self, path: Path, slots: Slots) -> float:
         count, groups = 1.0, set()
         for code, _ in path:
-            if code < 0:
+            if code <= FIRST_MEMBER_LABEL:
+                count *= len(self.results[code])
+            elif code < 0:
                 count *= -code
             elif isinstance(subject := slots.find_subject(code), Group):
                 groups.add(subject)  # its size and its members determine each other, so they count once

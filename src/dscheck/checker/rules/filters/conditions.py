@@ -185,10 +185,23 @@ class Filter:
         """
         return not (is_plain(table_key) and self._condition.rejects(_Item((table_key,)), self._operands))
 
+    def for_keys(self) -> Filter:
+        return _KeyFilter(self._condition, self._operands)
+
     def map_operands(self, function: Callable[[Any], Any]) -> Filter:
         return Filter(
             self._condition, [value if value is UNKNOWN else function(value) for value in self._operands]
         )
+
+
+class _KeyFilter(Filter):
+    """Selects the keys of a dict, for a loop over its items."""
+
+    def keeps(self, element: Any) -> bool:
+        return self.keeps_key(element)
+
+    def map_operands(self, function: Callable[[Any], Any]) -> Filter:
+        return super().map_operands(function).for_keys()
 
 
 class _Item(tuple[Any, ...]):

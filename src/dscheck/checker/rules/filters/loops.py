@@ -125,6 +125,11 @@ class _FilteredLoop(Loop):
         collection = self._loops.network.find_collection(message_filter)
         return self._open_members(collection) if collection else self._run.list_in_flight(message_filter)
 
+    def select(self, collection: Collection, *, is_over_items: bool) -> Collection:
+        if (current := self._update_filter()) is None:
+            return collection
+        return self._loops.slots.select(collection, current.for_keys() if is_over_items else current)
+
     def _finite_members(self, collection: Collection, universe: tuple[Any, ...]) -> Iterator[Any]:
         current = self._update_filter()
         for index, element in enumerate(universe):

@@ -25,7 +25,8 @@ NO_EFFECTS: Effects = ([], [])
 
 class Footprint(NamedTuple):
     path: Path
-    """(observation, result) for each read, and (-number of options, pick) for each choice."""
+    """(observation, result) for each read, and (-number of options, pick) for each choice. A member choice
+    has FIRST_MEMBER_LABEL minus its group in place of the first number."""
     leaf: int
     """The outcome, which is negative exactly if the guard failed or the run raised:
 

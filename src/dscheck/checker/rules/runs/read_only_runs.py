@@ -40,8 +40,9 @@ if TYPE_CHECKING:
 class ReadOnlyRun(ReadOnly, TrackedRun):
     """A tracked run that rejects all changes. `name` is that of the property or mapping, for errors."""
 
-    def __init__(self, encoding: Encoding, observe: Observe, name: str) -> None:
-        super().__init__(encoding, observe)
+    def __init__(self, encoding: Encoding, observe: Observe, name: str, picks: Sequence[int] = ()) -> None:
+        """`picks` are those of member choices."""
+        super().__init__(encoding, observe, picks)
         self.property = name
 
 

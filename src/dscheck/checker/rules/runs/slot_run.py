@@ -143,6 +143,9 @@ class SlotRun(Run):
         places = self._observe_members(collection)
         return _apply_changes(places, self.list_changes(collection))
 
+    def has_written(self, collection: Collection) -> bool:
+        return bool(self._touched_in(collection))
+
     def list_changes(self, collection: Collection) -> dict[Place, bool]:
         """Return the places of a collection that this run has changed, and whether each is a member."""
         return {place: self.view(place, "present", bool) for place in self._touched_in(collection)}

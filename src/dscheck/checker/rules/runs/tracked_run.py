@@ -19,8 +19,9 @@ from itertools import chain
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from dscheck._engine import FIRST_MEMBER_LABEL, NO_MEMBER
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.run import Disabled, Loop, Place
+from dscheck.checker.notation.run import Collection, Disabled, Loop, Place
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.runs.slot_run import SlotRun
 from dscheck.checker.rules.slot import Observation, Observe, State, pad_state
@@ -56,6 +57,13 @@ class Diverged(ControlFlow):
 
 
 class TrackedRun(SlotRun):
+    chooses_members = False
+    """Whether narrowed code makes member choices in this run; see members/."""
+    has_chosen_member = False
+    """Whether it has made one, even that of no member."""
+    needs_all_members = False
+    """Whether narrowed code has found that the members cannot be taken one at a time."""
+
     def __init__(self, encoding: Encoding, observe: Observe, picks: Sequence[int] = ()) -> None:
         super().__init__(encoding.layout, encoding.slots, observe)
         self.picks: list[int] = []
@@ -106,6 +114,21 @@ class TrackedRun(SlotRun):
         self.picks.append(picked)
         self.chosen.append(self.snapshot(options[picked]))
         return options[picked]
+
+    def choose_member(self, selection: Collection, collection: Collection) -> Place | None:
+        """Make a member choice from a part of a collection. Beyond the end of `picks`, take no member."""
+        group, position = self._slots.group(selection), len(self.picks)
+        picked = self._prescribed_picks[position] if position < len(self._prescribed_picks) else NO_MEMBER
+        if not NO_MEMBER <= picked <= NO_MEMBER + len(group.places):
+            raise Diverged(f"it chooses from {collection} where it had other options before")
+        self._slots.rank_members(group, collection)
+        self.path.append((FIRST_MEMBER_LABEL - group.number, picked))
+        self.picks.append(picked)
+        self.has_chosen_member = True
+        return None if picked == NO_MEMBER else group.places[picked - NO_MEMBER - 1]
+
+    def find_collection(self, message_filter: MessageFilter) -> Collection | None:
+        return self._network.find_collection(message_filter)
 
     def send(self, message: Message) -> None:
         self.sent.append(message)

@@ -132,6 +132,7 @@ def _explain_counterexample(system: System, tree: int, report: LivenessReport) -
     path, loop, rests_on_view = report.trace, None, False
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
+    path = system.replace_member_picks(path)
     if system.model.declared(VIEW):
         from dscheck.checker.search.reduction.view import confirm_path
 
