@@ -145,7 +145,7 @@ impl Dispatcher {
         let (mut node, mut state) = (self.memo.root(tree), self.state.try_borrow_mut(py)?);
         while let Some(MemoNode::Branch(read, id)) = node {
             let version = match read {
-                Read::Cell(cell) => state.version(cell),
+                Read::Cell(cell) | Read::Selection { cell, .. } => state.version(cell),
                 Read::EarlierCell(cell) => state.earlier_version(py, cell)?,
                 Read::Slot(slot) => state.numbers[slot as usize],
             };

@@ -72,6 +72,10 @@ impl Prefix {
         self.position = 0;
     }
 
+    pub fn count_calls(&self) -> usize {
+        self.position
+    }
+
     pub fn heap_end(&self) -> usize {
         self.calls.last().map_or(0, |call| call.heap_end)
     }

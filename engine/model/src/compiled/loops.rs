@@ -36,6 +36,12 @@ pub struct Cursor {
     watched: Option<(u32, u32)>,
 }
 
+impl Cursor {
+    pub fn skip(&mut self) {
+        self.position += 1;
+    }
+}
+
 /// The items of an iterable.
 pub struct Listing {
     pub items: Vec<Value>,
@@ -85,6 +91,7 @@ impl Machine<'_> {
         if items.len() > MAX_PERMUTED {
             return self.fall_back(DEPENDS_ON_ORDER);
         }
+        self.run.unordered_loops += 1;
         for first in 0..items.len().saturating_sub(1) {
             self.run.ordered_at = self.run.location;
             let picked = first + self.run.orders.pick(items.len() - first);
@@ -149,6 +156,7 @@ impl Machine<'_> {
         if !self.is_unordered(value, cursor.kind) {
             return Ok(cursor);
         }
+        self.run.unordered_loops += 1;
         if let Some(flag) = is_unordered.filter(|_| !self.run.tries_all_orders) {
             *flag = true;
             return Ok(cursor);
@@ -325,11 +333,14 @@ impl Machine<'_> {
     pub fn comprehend(&mut self, node: &Node, goal: Goal) -> Step<Listing> {
         let (clause, mut listing) =
             (&node.children[0], Listing { items: self.heap.take_vec(), is_unordered: false });
-        // The first iterable is evaluated once, so it may have effects.
-        let iterable = self.evaluate(&clause.children[1])?;
-        let cursor = self.open(iterable, Some(&mut listing.is_unordered))?;
-        let pure = self.begin_pure();
-        let ended = self.run_loop(clause, cursor, goal, &mut listing);
+        let (pure, ended) = if let Some(selected) = self.find_selection(clause) {
+            (self.begin_pure(), self.run_selected_loop(clause, selected, goal, &mut listing))
+        } else {
+            // The first iterable is evaluated once, so it may have effects.
+            let iterable = self.evaluate(&clause.children[1])?;
+            let cursor = self.open(iterable, Some(&mut listing.is_unordered))?;
+            (self.begin_pure(), self.run_loop(clause, cursor, goal, &mut listing))
+        };
         let is_pure = self.end_pure(pure);
         if listing.is_unordered && (self.is_disabled(&ended) || (ended.is_ok() && !is_pure)) {
             return self.stop(Stop::NeedsOrders);
@@ -338,7 +349,7 @@ impl Machine<'_> {
     }
 
     /// Returns whether the goal is reached.
-    fn run_loop(
+    pub fn run_loop(
         &mut self,
         clause: &Node,
         mut cursor: Cursor,
@@ -347,32 +358,36 @@ impl Machine<'_> {
     ) -> Step<bool> {
         let [target, _, body] = &*clause.children else { unreachable!("a clause has three children") };
         while self.assign_next(target, &mut cursor)? {
-            let mut body = body;
-            while body.op == Op::If && self.test(&body.children[0])? {
-                body = &body.children[1];
-            }
-            let is_reached = match body.op {
-                Op::For => {
-                    let iterable = self.evaluate(&body.children[1])?;
-                    let cursor = self.open(iterable, Some(&mut listing.is_unordered))?;
-                    self.run_loop(body, cursor, goal, listing)?
-                }
-                Op::Yield => {
-                    let item = self.evaluate(&body.children[0])?;
-                    let is_wanted = match goal {
-                        Goal::First(Some(truth)) => self.is_true(item)? == truth,
-                        _ => true,
-                    };
-                    listing.items.extend(is_wanted.then_some(item));
-                    is_wanted && goal != Goal::Items && !listing.is_unordered
-                }
-                _ => false,
-            };
-            if is_reached {
+            if self.run_body(body, goal, listing)? {
                 return Ok(true);
             }
         }
         Ok(false)
+    }
+
+    /// The same for one iteration.
+    #[inline(always)]
+    pub fn run_body(&mut self, mut body: &Node, goal: Goal, listing: &mut Listing) -> Step<bool> {
+        while body.op == Op::If && self.test(&body.children[0])? {
+            body = &body.children[1];
+        }
+        match body.op {
+            Op::For => {
+                let iterable = self.evaluate(&body.children[1])?;
+                let cursor = self.open(iterable, Some(&mut listing.is_unordered))?;
+                self.run_loop(body, cursor, goal, listing)
+            }
+            Op::Yield => {
+                let item = self.evaluate(&body.children[0])?;
+                let is_wanted = match goal {
+                    Goal::First(Some(truth)) => self.is_true(item)? == truth,
+                    _ => true,
+                };
+                listing.items.extend(is_wanted.then_some(item));
+                Ok(is_wanted && goal != Goal::Items && !listing.is_unordered)
+            }
+            _ => Ok(false),
+        }
     }
 
     /// Assigns the next item to the target of a loop. Returns false if there is none.

@@ -62,6 +62,8 @@ pub struct Registers {
     pub prefix: Prefix,
     /// Those among the orders of unordered sets.
     pub orders: Decisions,
+    /// Counts the iterations over unordered values that have begun.
+    pub unordered_loops: u64,
     pub tries_all_orders: bool,
     /// Whether the call may create unordered sequences, and whether it has.
     pub allows_unordered_sequences: bool,

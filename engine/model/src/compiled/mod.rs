@@ -19,6 +19,7 @@
 //! * `shapes` does both for the values whose parts have slots of their own.
 //! * `cover` selects some values of a slot that stand for all in a check of their parts.
 //! * `evaluate`, `calls`, `loops` and `choices` interpret the syntax.
+//! * `selections` lets a comprehension skip the members that do not matter to it.
 //! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the
 //!   operations on data.
 //!
@@ -48,6 +49,7 @@ mod methods;
 mod network;
 mod operators;
 pub mod program;
+mod selections;
 mod shapes;
 mod state;
 pub mod value;

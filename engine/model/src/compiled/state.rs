@@ -13,6 +13,7 @@ use smallvec::SmallVec;
 use super::heap::{Object, Order, Origin};
 use super::machine::{Machine, Step};
 use super::program::{Form, Program, Question};
+use super::selections::{Selection, Selections};
 use super::value::{Kind, Value};
 use crate::rules::{Read, StateKey};
 
@@ -38,6 +39,8 @@ pub struct LoadedCell {
 #[derive(Default)]
 pub struct Loaded {
     key: StateKey,
+    /// Counts the states that it has held.
+    loads: u64,
     pub numbers: Vec<u32>,
     pub cells: Vec<LoadedCell>,
 }
@@ -73,10 +76,11 @@ impl Loaded {
             }
         }
         self.key = key.clone();
+        self.loads += 1;
         true
     }
 
-    fn version(&mut self, program: &Program, id: u32, versions: &mut FastMap<Box<[u32]>, u32>) -> u32 {
+    fn version(&mut self, program: &Program, id: u32, versions: &mut Versions) -> u32 {
         let (cell, loaded) = (&program.cells[id as usize], &self.cells[id as usize]);
         let mut contents: SmallVec<[u32; 32]> = match (cell.form, loaded.version) {
             (Form::Value | Form::Sequence, _) if cell.part_slots.is_empty() => {
@@ -90,13 +94,36 @@ impl Loaded {
             _ => cell.entries.iter().map(|&(_, entry)| self.version(program, entry, versions)).collect(),
         };
         contents.extend(cell.part_slots.iter().map(|&slot| self.numbers[slot as usize]));
-        let next = versions.len() as u32;
-        let version = versions.get(contents.as_slice()).copied().unwrap_or_else(|| {
-            versions.insert(contents.as_slice().into(), next);
-            next
-        });
-        *self.cells[id as usize].version.insert(version)
+        *self.cells[id as usize].version.insert(intern_version(versions, &contents))
     }
+
+    fn version_of_selection(&self, cell: u32, selection: &mut Selection, versions: &mut Versions) -> u32 {
+        if let Some((_, version)) = selection.version.filter(|&(loads, _)| loads == self.loads) {
+            return version;
+        }
+        let mut contents = SmallVec::<[u32; 64]>::new();
+        for &slot in &self.cells[cell as usize].present {
+            let number = self.numbers[slot as usize];
+            if !selection.is_inert(slot, number) {
+                contents.push(slot);
+                contents.push(number);
+            }
+        }
+        let version = intern_version(versions, &contents);
+        selection.version = Some((self.loads, version));
+        version
+    }
+}
+
+/// A number for each of the contents that cells and selections have had.
+type Versions = FastMap<Box<[u32]>, u32>;
+
+fn intern_version(versions: &mut Versions, contents: &[u32]) -> u32 {
+    let next = versions.len() as u32;
+    versions.get(contents).copied().unwrap_or_else(|| {
+        versions.insert(contents.into(), next);
+        next
+    })
 }
 
 #[derive(Default)]
@@ -112,7 +139,10 @@ pub struct States {
     pub reads: Vec<Read>,
     /// Counts the calls.
     call: u64,
-    pub versions: FastMap<Box<[u32]>, u32>,
+    /// Counts the reads, also repeated ones.
+    pub read_count: u64,
+    pub versions: Versions,
+    pub selections: Selections,
     /// The number of thawed objects on the heap, and the position after the last one.
     pub thawed_count: usize,
     pub thawed_end: usize,
@@ -137,8 +167,16 @@ impl States {
 
     #[inline]
     pub fn note_read(&mut self, cell: u32) {
+        self.read_count += 1;
         if std::mem::replace(&mut self.current.cells[cell as usize].read_in, self.call) != self.call {
             self.reads.push(if self.is_earlier { Read::EarlierCell(cell) } else { Read::Cell(cell) });
+        }
+    }
+
+    pub fn note_other_read(&mut self, read: Read) {
+        self.read_count += 1;
+        if !self.reads.contains(&read) {
+            self.reads.push(read);
         }
     }
 
@@ -147,6 +185,10 @@ impl States {
             Read::Cell(cell) => self.current.version(program, cell, &mut self.versions),
             Read::EarlierCell(cell) => self.other.version(program, cell, &mut self.versions),
             Read::Slot(slot) => self.current.numbers[slot as usize],
+            Read::Selection { cell, selection } => {
+                let selection = &mut self.selections.all[selection as usize];
+                self.current.version_of_selection(cell, selection, &mut self.versions)
+            }
         }
     }
 
@@ -158,7 +200,7 @@ impl States {
     }
 
     pub fn forget_versions(&mut self) {
-        self.versions = FastMap::default();
+        (self.versions, self.selections) = Default::default();
         self.current.cells.iter_mut().chain(&mut self.other.cells).for_each(|cell| cell.version = None);
     }
 }
@@ -181,6 +223,12 @@ impl Machine<'_> {
     #[inline(always)]
     pub fn read_variable(&mut self, cell: u32) -> Step {
         self.states.note_read(cell);
+        self.peek_variable(cell)
+    }
+
+    /// The caller must note what it reads of the variable.
+    #[inline(always)]
+    pub fn peek_variable(&mut self, cell: u32) -> Step {
         match self.states.current.cells[cell as usize] {
             LoadedCell { assigned: Value::UNSET, is_current: true, thawed, .. } => Ok(thawed),
             _ => self.read_other_variable(cell),
@@ -238,9 +286,7 @@ impl Machine<'_> {
         if self.states.is_earlier {
             return self.fall_back("it reads the state of a fault before the step");
         }
-        if !self.states.reads.contains(&Read::Slot(slot)) {
-            self.states.reads.push(Read::Slot(slot));
-        }
+        self.states.note_other_read(Read::Slot(slot));
         self.slot_value(slot)
     }
 

@@ -93,7 +93,7 @@ impl Worker {
         };
         let (states, first, step) =
             (&mut self.memory.states, results.len(), call.step.map(|(outcome, _)| outcome));
-        if self.memo.len() + states.versions.len() > MAX_CACHED {
+        if self.memo.len() + states.versions.len() + states.selections.count_entries() > MAX_CACHED {
             self.memo = Memo::default();
             states.forget_versions();
         }
@@ -135,7 +135,7 @@ impl Worker {
         let mut is_final = machine.run.facts.is_empty();
         for (picks, ending) in branches.iter() {
             match find_leaf(program, rules, ending, &mut self.outcome).filter(|_| is_final) {
-                Some(leaf) => results.push(call.result(picks.clone(), leaf)),
+                Some(leaf) => results.push(call.result(Picks::from_slice(picks), leaf)),
                 None => is_final = false,
             }
         }

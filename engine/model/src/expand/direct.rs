@@ -10,10 +10,15 @@
 //! The result of an inline run is not stored. The program only grows, so the run can be repeated when a trace
 //! or the state graph needs the steps again, whatever Python has chosen by then.
 
-use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
+use dscheck_util::bit_set::BitSet;
+
+use super::{Branch, Expander, Miss, Phase, Snapshot, members, walk};
 use crate::compiled::worker::{Reply, Worker};
-use crate::rules::{DirectResult, Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
+use crate::rules::{DirectResult, Gap, Leaf, Picks, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
 use crate::search::DirectCall;
+
+/// With more slots, most hold 0, so it is faster to find the others by their bits.
+const FEW_SLOTS: usize = 128;
 
 /// The subject of a direct run.
 #[derive(Clone)]
@@ -54,7 +59,16 @@ impl InlineRunner {
 }
 
 fn state_key(snapshot: &Snapshot, words: &[u64]) -> StateKey {
-    StateKey::new(snapshot.layout.fields.iter().map(|field| field.get(words)))
+    let layout = snapshot.layout;
+    if layout.fields.len() <= FEW_SLOTS {
+        return StateKey::new(layout.fields.iter().map(|field| field.get(words)));
+    }
+    let mut occupied = BitSet::with_capacity(layout.fields.len());
+    for (index, &word) in words.iter().enumerate() {
+        layout.slots_in(index, word).for_each(|(slot, _)| occupied.insert(slot));
+    }
+    let slots = (0..).zip(&occupied.words).flat_map(|(index, &bits)| members(index, bits));
+    StateKey::from_entries(slots.map(|slot| (slot, layout.fields[slot as usize].get(words))))
 }
 
 impl Expander {
@@ -81,7 +95,7 @@ impl Expander {
             }
             results => {
                 let branches = results.iter().map(|result| Branch {
-                    picks: result.picks.clone(),
+                    picks: Picks::from_slice(&result.picks),
                     leaf: result.leaf,
                     step_id: UNKNOWN_STEP,
                 });

@@ -18,6 +18,7 @@
 //!
 //! * `bitmap_index` replaces the walks of 2, in states with nothing to report;
 //! * `properties` caches that the invariants hold, and `valid_steps` that steps pass their checks;
+//! * `member_cache` keeps the walks below member choices;
 //! * `affected_trees` lists the parts of a refinement mapping that a step can change;
 //! * `step_cache` and `recent_roots` avoid lookups of successors in the store.
 
@@ -25,6 +26,7 @@ mod affected_trees;
 mod bitmap_index;
 mod cursor;
 mod direct;
+mod member_cache;
 mod properties;
 mod read_mask;
 mod recent_roots;
@@ -49,6 +51,7 @@ pub use valid_steps::StepEffects;
 use std::cell::OnceCell;
 
 use direct::InlineRunner;
+use member_cache::MemberCache;
 use properties::PartialStateCache;
 use step_cache::StepCache;
 use tree_set::{ReadSets, SparseSet};
@@ -59,7 +62,7 @@ use dscheck_util::bit_set::BitSet;
 use crate::layout::{Layout, NO_SLOT};
 use crate::patches::Patches;
 use crate::rules::{
-    Gap, Leaf, NO_MEMBER, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, Tree, TreeKind,
+    Gap, Leaf, NO_MEMBER, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind,
     UNKNOWN_STEP, WalkEnd,
 };
 use crate::store::{MergedStates, Store};
@@ -193,6 +196,7 @@ pub struct Expander {
     compiled: InlineRunner,
     /// The result of the last `apply_outcome`.
     successor: Successor,
+    member_cache: MemberCache,
     step_cache: StepCache,
     symmetry_scratch: SymmetryScratch,
     pub recent_roots: RecentRoots,
@@ -286,7 +290,7 @@ impl Expander {
             self.recheck_violated(snapshot);
         }
         self.direct_results.take();
-        let Expander { words, evaluated_words, stale, enabled, read_sets, .. } = self;
+        let Expander { words, evaluated_words, stale, enabled, read_sets, member_cache, .. } = self;
         for (position, &word) in words.iter().enumerate() {
             let mut changed = std::mem::replace(&mut evaluated_words[position], word) ^ word;
             let slot_of_bit = &snapshot.layout.slot_of_bit[position];
@@ -295,6 +299,7 @@ impl Expander {
                 debug_assert!(slot != NO_SLOT, "only bits of slots can change");
                 let field = snapshot.layout.fields[slot as usize];
                 changed &= !(field.mask << field.shift);
+                member_cache.note_change(slot, field);
                 // A tree that was decided without a walk still has the read set of an older walk. That is
                 // safe: its result depends only on its first slot, which every walk reads. The other slots in
                 // the set only cause extra walks.
@@ -375,23 +380,9 @@ impl Expander {
     /// Walks one tree. Returns false if a footprint is missing, even if a direct result replaces it.
     #[inline]
     fn refresh(&mut self, snapshot: &Snapshot, tree: u32, misses: &mut Vec<Miss>) -> bool {
-        let (rules, fields, words) = (snapshot.rules, &snapshot.layout.fields, &self.words);
-        let mut read_mask = 0;
+        let (rules, mut read_mask) = (snapshot.rules, 0);
         let (end, node) = rules.forest.walk_to_node(rules.forest.trees[tree as usize].root, |observation| {
-            let mut read = |slot: u32| {
-                read_mask |= 1 << fields[slot as usize].dependency_bit;
-                fields[slot as usize].get(words)
-            };
-            if let Observation::Slot(slot) = observation {
-                read(slot)
-            } else if let Observation::View(view) = observation {
-                let view = &rules.views[view as usize];
-                view.results[read(view.slot) as usize]
-            } else {
-                // The size or the next member of a set depends on many slots, so all count as read.
-                read_mask = u64::MAX;
-                snapshot.layout.observe(rules, words, observation)
-            }
+            observe_recording(snapshot, &self.words, observation, &mut read_mask)
         });
         let WalkEnd::Leaf(leaf) = end else { return self.refresh_without_leaf(snapshot, tree, end, misses) };
         self.read_sets.set(tree, read_mask);
@@ -415,11 +406,7 @@ impl Expander {
         // The reads below a choice are not collected, so any change of a slot may affect the tree.
         self.read_sets.set(tree, u64::MAX);
         self.step_ids[tree as usize] = UNKNOWN_STEP;
-        let Tree { kind, former_root, .. } = snapshot.rules.forest.trees[tree as usize];
-        if kind != TreeKind::Step && holds_for_all_members(snapshot, end, &self.words) {
-            self.record_leaf(snapshot, tree, Leaf::Outcome(1));
-            return true;
-        }
+        let former_root = snapshot.rules.forest.trees[tree as usize].former_root;
         if let Some(root) = former_root.filter(|_| !snapshot.is_exploring) {
             if self.refresh_branches(snapshot, tree, walk(snapshot, root, &self.words), &mut Vec::new()) {
                 return false;
@@ -463,7 +450,7 @@ impl Expander {
 
     /// Collects the branches and gaps at and below the end of a walk, to which `picks` lead.
     fn collect_branches(
-        &self,
+        &mut self,
         snapshot: &Snapshot,
         tree: u32,
         (end, node): (WalkEnd, NodeId),
@@ -475,7 +462,7 @@ impl Expander {
         match end {
             WalkEnd::Leaf(Leaf::Disabled) => {}
             WalkEnd::Leaf(leaf) => branches.push(Branch {
-                picks: picks.clone(),
+                picks: Picks::from_slice(picks),
                 leaf,
                 step_id: rules.independence.step_at(node),
             }),
@@ -485,24 +472,28 @@ impl Expander {
                 misses.push(Miss { picks: picks.to_vec(), ..Miss::tracked(snapshot, gap, tree, &self.words) })
             }
             WalkEnd::Choice(choice) => {
-                let mut take = |pick: u32| {
-                    let observe = |observation| layout.observe(rules, &self.words, observation);
-                    let (end, node) = rules.forest.walk_child(choice, pick, observe);
-                    if end == WalkEnd::Leaf(Leaf::Disabled) {
-                        return true;
-                    }
+                // Returns whether to go on. After a gap, one direct run covers all branches.
+                let mut take = |this: &mut Self, pick: u32, end: (WalkEnd, NodeId)| {
                     let miss_count = misses.len();
                     picks.push(pick);
-                    self.collect_branches(snapshot, tree, (end, node), picks, branches, misses);
+                    this.collect_branches(snapshot, tree, end, picks, branches, misses);
                     picks.pop();
-                    misses.len() == miss_count || !rules.direct.is_direct(tree) // a direct run covers all
+                    misses.len() == miss_count || !rules.direct.is_direct(tree)
                 };
                 match rules.forest.node(choice) {
-                    Node::Choose { children } => (0..rules.forest.choices(children).len() as u32).all(take),
+                    Node::Choose { children } => {
+                        (0..).zip(rules.forest.choices(children)).all(|(pick, &child)| {
+                            let observe = |observation| layout.observe(rules, &self.words, observation);
+                            let end = rules.forest.walk_to_node(child, observe);
+                            take(self, pick, end)
+                        })
+                    }
                     Node::Member { group, .. } => {
-                        let mut positions = layout.list_members(group, &self.words);
-                        rules.groups[group as usize].arrange(&mut positions);
-                        positions.iter().all(|position| take(NO_MEMBER + position))
+                        let is_step = rules.forest.trees[tree as usize].kind == TreeKind::Step;
+                        let neutral = if is_step { Leaf::Disabled } else { Leaf::Outcome(1) };
+                        let walks =
+                            self.member_cache.walk_members(snapshot, (choice, group), &self.words, neutral);
+                        walks.iter().all(|walk| take(self, NO_MEMBER + walk.position, walk.end))
                     }
                     _ => unreachable!("a walk stops with Choice at choices only"),
                 };
@@ -560,19 +551,30 @@ impl Expander {
     }
 }
 
-/// Returns whether a predicate is known to be true at the end of a walk, or in all subtrees of its member choice.
-fn holds_for_all_members(snapshot: &Snapshot, end: WalkEnd, words: &[u64]) -> bool {
-    const HOLDS: WalkEnd = WalkEnd::Leaf(Leaf::Outcome(1));
-    let forest = &snapshot.rules.forest;
-    let WalkEnd::Choice(choice) = end else { return end == HOLDS };
-    let Node::Member { group, children } = forest.node(choice) else { return false };
-    let holds_for = |position: u32| {
-        let end = walk(snapshot, forest.child(children, position), words);
-        end == HOLDS || holds_for_all_members(snapshot, end, words)
+/// Evaluates an observation, and adds the dependency bits of its slots to `read_mask`.
+#[inline(always)]
+fn observe_recording(
+    snapshot: &Snapshot,
+    words: &[u64],
+    observation: Observation,
+    read_mask: &mut u64,
+) -> u32 {
+    let (rules, layout) = (snapshot.rules, snapshot.layout);
+    let mut read = |slot: u32| {
+        *read_mask |= 1 << layout.fields[slot as usize].dependency_bit;
+        layout.fields[slot as usize].get(words)
     };
-    let mut holds = holds_for(0);
-    snapshot.layout.for_each_member(group, words, |position| holds = holds && holds_for(position));
-    holds
+    match observation {
+        Observation::Slot(slot) => read(slot),
+        Observation::View(view) => {
+            let view = &rules.views[view as usize];
+            view.results[read(view.slot) as usize]
+        }
+        Observation::Size(_) | Observation::Next { .. } => {
+            *read_mask = u64::MAX; // these depend on many slots, and on those that join later
+            layout.observe(rules, words, observation)
+        }
+    }
 }
 
 #[inline]

@@ -27,7 +27,9 @@ impl ReadMask {
         let mut mask = ReadMask::NOTHING;
         for &read in reads {
             match read {
-                Read::Cell(cell) | Read::EarlierCell(cell) => mask.add_cell(cell),
+                Read::Cell(cell) | Read::EarlierCell(cell) | Read::Selection { cell, .. } => {
+                    mask.add_cell(cell)
+                }
                 Read::Slot(slot) => mask.add_slot(slot),
             }
         }

@@ -1,7 +1,7 @@
 //! Evaluates an `Observation` on the words of a state.
 
 use super::Layout;
-use crate::rules::{Observation, Positions, RuleSet};
+use crate::rules::{Observation, RuleSet};
 
 /// Up to this many slots are tested one by one, and more by their masks.
 const FEW_SLOTS: usize = 16;
@@ -64,13 +64,6 @@ impl Layout {
                 occupied &= occupied - 1;
             }
         }
-    }
-
-    #[inline]
-    pub(crate) fn list_members(&self, group: u32, words: &[u64]) -> Positions {
-        let mut positions = Positions::new();
-        self.for_each_member(group, words, |position| positions.push(position));
-        positions
     }
 
     #[inline(never)]

@@ -37,12 +37,18 @@ impl Group {
         self.slots[position as usize - 1]
     }
 
+    /// Returns the sort key of a subtree. A member without a rank has joined later than all that have one, and
+    /// the subtree for no member comes last.
+    #[inline]
+    pub(crate) fn rank(&self, position: u32) -> u32 {
+        let Some(index) = position.checked_sub(1) else { return u32::MAX };
+        self.ranks.get(index as usize).copied().unwrap_or(position)
+    }
+
     /// Turns the positions of the present members into those of the subtrees to take, in their order.
     #[inline]
     pub(crate) fn arrange(&self, positions: &mut Positions) {
-        // A member without a rank has joined later than all that have one.
-        positions
-            .sort_unstable_by_key(|&position| *self.ranks.get(position as usize - 1).unwrap_or(&position));
+        positions.sort_unstable_by_key(|&position| self.rank(position));
         positions.push(0);
     }
 }
@@ -58,6 +64,7 @@ impl RuleSet {
         }
     }
 
+    #[inline]
     pub(crate) fn find_position(&self, group: u32, slot: u32) -> Option<u32> {
         let memberships = &self.slots[slot as usize].memberships;
         memberships.iter().find(|membership| membership.group == group).map(|membership| membership.position)

@@ -29,6 +29,11 @@ pub enum Read {
     /// A cell in the state before the step, which a step property has read.
     EarlierCell(u32),
     Slot(u32),
+    /// The members of a cell that matter to a compiled comprehension.
+    Selection {
+        cell: u32,
+        selection: u32,
+    },
 }
 
 #[derive(Clone, Copy)]
@@ -95,7 +100,8 @@ impl Memo {
         match reply {
             Reply::Only(leaf) => results.push(result((Picks::new(), leaf))),
             Reply::Range(start, end) => {
-                results.extend(self.results[start as usize..end as usize].iter().cloned().map(result))
+                let stored = self.results[start as usize..end as usize].iter();
+                results.extend(stored.map(|(picks, leaf)| result((Picks::from_slice(picks), *leaf))))
             }
         }
     }

@@ -6,9 +6,9 @@
 
 use std::ops::Range;
 
-use crate::expand::{Snapshot, Step, holds_for_all_members, walk};
+use crate::expand::{Snapshot, Step, walk};
 use crate::layout::{Field, Layout};
-use crate::rules::{Leaf, Tree, TreeKind, WalkEnd};
+use crate::rules::{Leaf, Node, Tree, TreeKind, WalkEnd};
 
 /// Paths are split into sections, whose bitmaps fit in a few registers.
 pub const SECTION_WORDS: usize = 8;
@@ -39,6 +39,21 @@ impl Table {
             }
         })
     }
+}
+
+/// Returns whether a predicate is known to be true at the end of a walk, or in all subtrees of its member choice.
+fn holds_for_all_members(snapshot: &Snapshot, end: WalkEnd, words: &[u64]) -> bool {
+    const HOLDS: WalkEnd = WalkEnd::Leaf(Leaf::Outcome(1));
+    let forest = &snapshot.rules.forest;
+    let WalkEnd::Choice(choice) = end else { return end == HOLDS };
+    let Node::Member { group, children } = forest.node(choice) else { return false };
+    let holds_for = |position: u32| {
+        let end = walk(snapshot, forest.child(children, position), words);
+        end == HOLDS || holds_for_all_members(snapshot, end, words)
+    };
+    let mut holds = holds_for(0);
+    snapshot.layout.for_each_member(group, words, |position| holds = holds && holds_for(position));
+    holds
 }
 
 /// Returns whether the search has nothing to do about this result of a tree that is not a step.

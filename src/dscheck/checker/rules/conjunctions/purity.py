@@ -145,6 +145,8 @@ class Purity:
                 return False
             case ast.Subscript() if self._has_defaults:
                 return False
+            case ast.Name(name) if scope.get(name) is next:  # it advances an iterator that nothing else has
+                return isinstance(parent, ast.Call) and is_called and _takes_generator(parent)
             case ast.Attribute(attr=name):
                 return self._allows_attribute(name, is_called=is_called)
             case ast.Name(name):
@@ -191,8 +193,18 @@ def _unwrap_member(member: Any) -> object:
     return member.__func__ if isinstance(member, staticmethod | classmethod) else member
 
 
+def _takes_generator(call: ast.Call) -> bool:
+    """Return whether a call has a new generator, and at most a default that is no iterator."""
+    match call.args:
+        case [ast.GeneratorExp()] | [ast.GeneratorExp(), ast.Constant() | ast.Name() | ast.UnaryOp()]:
+            return True
+    return False
+
+
 def _is_consumer(node: ast.AST, scope: dict[str, object]) -> bool:
     """Return whether a node is the only user of an iterator among its children."""
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
+        if scope.get(node.func.id) is next:
+            return _takes_generator(node)
         return any(scope.get(node.func.id) is consumer for consumer in _CONSUMERS)
     return isinstance(node, ast.For | ast.comprehension | ast.Starred)

@@ -43,6 +43,8 @@ evaluated for every value that the list has had.
 """
 _CODEC_COST: Final = 8
 """The cost of thawing or freezing a value with containers."""
+_LOOP_COST: Final = 16
+"""The cost of listing the members of a collection. It counts only against the head start."""
 _FIRST_ALLOWANCE: Final = 6_000
 _FIRST_WALK_ALLOWANCE: Final = 300
 """Random walks go deep at once, where few footprints recur. They get no head start either."""
@@ -101,6 +103,8 @@ class Method:
     trees: list[int] = field(default_factory=list)
     tracked_runs: int = 0
     tracked_cost: int = 0
+    loop_cost: int = 0
+    """The cost of the loops over collections in those runs, which observe nothing when they are repeated."""
     direct_runs: int = 0
     compiled_runs: int = 0
     """Those of the direct runs that CPython has not made."""
@@ -114,7 +118,7 @@ class Method:
 
     def forget_footprints(self) -> None:
         """Give it a new allowance, since its trees begin again."""
-        self.tracked_runs = self.tracked_cost = 0
+        self.tracked_runs = self.tracked_cost = self.loop_cost = 0
         self.results.clear()
         self.last_paths.clear()
         self._estimate = 0, inf
@@ -197,6 +201,7 @@ class Policy:
         method.tracked_runs += 1
         method.tracked_cost += _RUN_COST + len(footprint.path) + _VIEW_COST * footprint.run.new_list_views
         method.tracked_cost += _CODEC_COST * footprint.run.codec_calls
+        method.loop_cost += _LOOP_COST * footprint.run.listings
         method.needs_observation &= not footprint.path
         if method.tracked_cost > self._first_allowance // 2:  # a cheap method needs no estimate
             method.last_paths.append(footprint.path)
@@ -261,7 +266,7 @@ class Policy:
         if not method.direct_runs:
             many_values = max(_MANY_VALUES, states // _STATES_PER_VALUE)
             if not has_compiled and method.count_values(self._slots) <= many_values:
-                earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
+                earned += max(min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START) - method.loop_cost, 0)
         elif (count := method.estimate_footprints(self._slots)) <= min(
             method.direct_runs / (speedup * _DIRECT_RUNS_PER_FOOTPRINT), _FEW_FOOTPRINTS
         ):

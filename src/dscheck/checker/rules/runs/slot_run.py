@@ -52,6 +52,8 @@ class SlotRun(Run):
 
         A new view is evaluated on every value that its list has had.
         """
+        self.listings = 0
+        """How often it has listed the members of a collection, for the same estimate."""
         self.layout, self._slots, self._observe_state = layout, slots, observe
         self.splits = slots.splits
         self._results: dict[int, int] = {}
@@ -228,6 +230,7 @@ class SlotRun(Run):
         Testing only the members known so far would be wrong: the run would then also match a later state that
         has a new member.
         """
+        self.listings += 1
         group, places, after = self._slots.group(collection), list[Place](), 0
         while after := self._observe(group.next(after)):
             places.append(group.places[after - 1])
