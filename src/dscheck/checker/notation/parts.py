@@ -10,7 +10,8 @@ and that of a dict as an `EntryBuffer` does.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, MutableSequence
+from itertools import islice
 from typing import Any, Final, NoReturn
 
 from dscheck._engine import Packed, freeze, list_containers, list_repeated
@@ -20,7 +21,7 @@ from dscheck.checker.notation.entries import MISSING
 from dscheck.checker.notation.held_objects import CHANGED, Write
 from dscheck.checker.notation.run import Place, Run, represent_stored
 from dscheck.checker.notation.sequences import Contents, TrackedList
-from dscheck.checker.notation.shapes import Shape, list_class_members
+from dscheck.checker.notation.shapes import ResizableShape, Shape, list_class_members
 from dscheck.checker.notation.tables import LazyViews
 from dscheck.checker.notation.values import SCALARS
 
@@ -51,8 +52,8 @@ class PartBuffer:
         if not self._has_proxies:
             packed = freeze(self.shape.join(map(self._run.read, self.shape.parts)))
             return self._run.thaw_at(packed, self.place, self.shape, self._site)
-        if self.shape.cls in (list, dict):
-            self.object = PartList(self) if self.shape.cls is list else PartDict(self)
+        if self.shape.cls in (list, MutableSequence, dict):
+            self.object = PartDict(self) if self.shape.cls is dict else PartList(self)
         else:
             self.shape.proxy_class = self.shape.proxy_class or _make_proxy_class(self.shape)
             self.object = object.__new__(self.shape.proxy_class)
@@ -89,13 +90,18 @@ class PartBuffer:
         return name in (self.shape.children if self._whole is None else self._whole)
 
     def count(self) -> int:
-        return len(self.shape.children if self._whole is None else self._whole)
+        return self._count_stored() if self._whole is None else len(self._whole)
+
+    def _count_stored(self) -> int:
+        if isinstance(self.shape, ResizableShape):
+            return int(self._run.read(self.shape.length))
+        return len(self.shape.children)
 
     def iterate(self) -> Iterator[Any]:
         return iter(self.shape.children if self._whole is None else self._whole)
 
     def copy(self) -> Any:
-        return self.shape.build(map(self.find, self.shape.children))
+        return self.shape.build(map(self.find, islice(self.shape.children, self._count_stored())))
 
     def read_all(self) -> Any:
         if self._whole is None:
@@ -148,9 +154,17 @@ class PartBuffer:
                 child.split(unpack(frozen)) if isinstance(child, Shape) else [(child, frozen)]
             ):
                 written[part] = represent_stored(run.key_orders, part, stored)
+        for buffer in buffers:
+            for part, stored in buffer._list_resizing_writes():
+                written[part] = represent_stored(run.key_orders, part, stored)
         if run.is_read_only(self._layout):  # it has changed something, which a whole value can report
             self.shape.give_up()
         return lambda: run.bindings.written_parts.update(written)
+
+    def _list_resizing_writes(self) -> Iterator[tuple[Place, Hashable]]:
+        if isinstance(self.shape, ResizableShape) and self._whole is not None:
+            yield self.shape.length, len(self._whole)
+            yield from self.shape.pad(len(self._whole), self._count_stored())
 
     def _list_unbuffered(self, buffers: list[PartBuffer]) -> Iterator[tuple[PartBuffer, Any, Any]]:
         """Collect the buffers that are still in their positions, and yield their other children."""

@@ -5,7 +5,8 @@
 
 One rule applies at every depth: a list, dict, mutable record or object is *split* if it has the same class
 and keys in all initial states. Anything else in it is a *part*, and may become any value. If a step changes a
-shape, `CannotSplit` names it, and the search starts again with that container as one part.
+shape, `CannotSplit` names it, and the search starts again with that container as one part. A list of
+records that has only changed its length becomes a `ResizableShape` instead.
 
 The place of a split value holds a marker. A run gets proxies for that (parts.py), and code that is given a
 whole state finds the joined value there.
@@ -14,8 +15,8 @@ whole state finds the joined value there.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Hashable, Iterable, Iterator, MutableSequence, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 from types import FunctionType, MemberDescriptorType
 from typing import TYPE_CHECKING, Any, Final, NoReturn
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 MIN_PARTS: Final = 4
 """A variable with fewer has few values anyway."""
 _MAX_PARTS: Final = 512
+_MIN_SPARE_ITEMS: Final = 4
+"""A resizable list has room for this many further items, or for as many as it starts with."""
 _CONTROLS_ACCESS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__delattr__", "__del__")
 _PLAIN_DESCRIPTORS: Final = (FunctionType, property, staticmethod, classmethod, MemberDescriptorType)
 
@@ -51,6 +54,9 @@ class Part(Place):
     def __str__(self) -> str:
         return self.text
 
+    def enter(self, step: Hashable, text: str) -> Part:
+        return replace(self, path=(*self.path, step), text=text)
+
 
 @dataclass(eq=False)
 class Shape:
@@ -59,6 +65,8 @@ class Shape:
     """By index, key or name."""
     label: str
     """The same for the containers of a variable that look alike, also at other nodes."""
+    capacity: int = 0
+    """The most items that it could have as a `ResizableShape`; 0 if it cannot be one."""
     proxy_class: type | None = None
     """For a record or object, once a run has used it."""
 
@@ -68,11 +76,7 @@ class Shape:
 
     @cached_property
     def parts(self) -> list[Part]:
-        return [
-            part
-            for one in self.children.values()
-            for part in (one.parts if isinstance(one, Shape) else [one])
-        ]
+        return _list_parts(self.children.values())
 
     def walk(self) -> Iterator[Shape]:
         yield self
@@ -87,6 +91,8 @@ class Shape:
         """Return the children of a container, which must have this class and these keys."""
         children = _read_children(container) if type(container) is self.cls else {}
         if key(tuple(children)) != self.identity:
+            if self.capacity and type(container) is list and len(container) <= self.capacity:
+                raise CannotSplit([_label_length(self.label)])
             self.give_up()
         return children
 
@@ -103,18 +109,73 @@ class Shape:
 
     def split(self, container: Any) -> Iterator[tuple[Part, Hashable]]:
         """Yield the stored value of each part of a thawed container."""
-        for child, value in zip(self.children.values(), self.match(container).values(), strict=True):
-            if isinstance(child, Shape):
-                yield from child.split(value)
-            else:
-                yield child, freeze(value)
+        for child, value in zip(self.children.values(), self.match(container).values(), strict=False):
+            yield from _split_child(child, value)
 
-    def join(self, stored: Iterator[Any]) -> Any:
-        """Return a new container, given the stored value of each part."""
-        children = self.children.values()
+    def join(self, stored: Iterator[Any], *, is_padded: bool = False) -> Any:
+        """Return a new container, given the stored value of each part.
+
+        With `is_padded`, it shows all these values: a resizable list keeps the items beyond its length.
+        """
         return self.build(
-            [one.join(stored) if isinstance(one, Shape) else unpack(next(stored)) for one in children]
+            [
+                child.join(stored, is_padded=is_padded) if isinstance(child, Shape) else unpack(next(stored))
+                for child in self.children.values()
+            ]
         )
+
+
+@dataclass(eq=False, kw_only=True)
+class ResizableShape(Shape):
+    """A list with a part for its length, and a child for each position up to its capacity.
+
+    The positions beyond its length hold *padding*, so that equal lists have equal parts. Its `cls` is
+    `MutableSequence`, since `list` stands for a fixed length.
+    """
+
+    length: Part
+    padding: list[list[tuple[Part, Hashable]]]
+    """For each position, the values that its parts have in the initial states."""
+
+    @cached_property
+    def parts(self) -> list[Part]:
+        return [self.length, *_list_parts(self.children.values())]
+
+    def match(self, container: Any) -> dict[Any, Any]:
+        if type(container) is not list or len(container) > self.capacity:
+            self.give_up()
+        return dict(enumerate(container))
+
+    def build(self, children: Iterable[Any]) -> Any:
+        return list(children)
+
+    def split(self, container: Any) -> Iterator[tuple[Part, Hashable]]:
+        items = list(super().split(container))
+        yield self.length, len(container)
+        yield from items
+        yield from self.pad(len(container), self.capacity)
+
+    def pad(self, start: int, stop: int) -> Iterator[tuple[Part, Hashable]]:
+        for position in range(start, stop):
+            yield from self.padding[position]
+
+    def join(self, stored: Iterator[Any], *, is_padded: bool = False) -> Any:
+        length = next(stored)
+        items = super().join(stored, is_padded=is_padded)
+        return items if is_padded else items[:length]
+
+
+def _list_parts(children: Iterable[Shape | Part]) -> list[Part]:
+    return [part for child in children for part in (child.parts if isinstance(child, Shape) else [child])]
+
+
+def _split_child(child: Shape | Part, value: Any) -> Iterable[tuple[Part, Hashable]]:
+    return child.split(value) if isinstance(child, Shape) else [(child, freeze(value))]
+
+
+def _label_length(label: str) -> str:
+    """Return the label that makes a list resizable. Checkpoints store it."""
+    return f"the length of {label}"
 
 
 class Split:
@@ -129,8 +190,8 @@ class Split:
     def split(self, stored: Any) -> Iterator[tuple[Part, Hashable]]:
         return self.shape.split(_thaw_tree(stored, self.parts[0].whole))
 
-    def join(self, stored: Iterable[Any]) -> Any:
-        container = self.shape.join(iter(stored))
+    def join(self, stored: Iterable[Any], *, is_padded: bool = False) -> Any:
+        container = self.shape.join(iter(stored), is_padded=is_padded)
         if type(self.marker) is Items:
             return Items(tuple(map(freeze, container)))
         return freeze(container) if self.marker is SPLIT else (freeze(container),)
@@ -192,14 +253,44 @@ def _find_shape(values: Sequence[Any], part: Part, unsplit: Container[str]) -> S
         return part
     if cls not in (list, dict) and not (_can_imitate(cls, names) and all(map(is_packed, values))):
         return part
+    capacity = _find_capacity(values)
+    if capacity and _label_length(label) in unsplit:
+        return _make_resizable(values[0], capacity, part, label, unsplit)
     children = {}
     for name in names:
         text = f"{part}[{format_value(name)}]" if cls in (list, dict) else f"{part}.{name}"
         step = name if cls in (list, dict) else name.encode()
-        child = Part(part.owner, part.name, whole=part.whole, path=(*part.path, step), text=text)
+        child = part.enter(step, text)
         children[name] = _find_shape([content[name] for content in contents], child, unsplit)
-    shape = Shape(cls, children, label)
+    shape = Shape(cls, children, label, capacity)
     return shape if len(shape.parts) > 1 else part
+
+
+def _find_capacity(values: Sequence[Any]) -> int:
+    """Return 0 unless these initial values are the same list of several mutable records.
+
+    Other lists are mostly logs and queues, whose blind updates need one slot. And padding that is taken from
+    only one of the initial values might not be symmetric.
+    """
+    items = values[0]
+    if type(items) is not list or len(items) < 2 or not all(map(_read_children, items)):
+        return 0
+    if len(set(map(freeze, values))) > 1:
+        return 0
+    return len(items) + max(len(items), _MIN_SPARE_ITEMS)
+
+
+def _make_resizable(
+    items: list[Any], capacity: int, part: Part, label: str, unsplit: Container[str]
+) -> ResizableShape:
+    """Further items are expected to look like the last one."""
+    children, padding = {}, []
+    for index in range(capacity):
+        item = items[min(index, len(items) - 1)]
+        children[index] = _find_shape([item], part.enter(index, f"{part}[{index}]"), unsplit)
+        padding.append(list(_split_child(children[index], item)))
+    length = part.enter(b"__len__", f"len({part})")
+    return ResizableShape(MutableSequence, children, label, capacity, length=length, padding=padding)
 
 
 def _read_children(value: Any) -> dict[Any, Any]:

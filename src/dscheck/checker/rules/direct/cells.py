@@ -20,7 +20,7 @@ from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Collection, Disabled, Place, name_holder
 from dscheck.checker.notation.sets import BorrowedSet, TrackedSet
-from dscheck.checker.notation.shapes import Part
+from dscheck.checker.notation.shapes import Part, ResizableShape
 from dscheck.checker.notation.values import check_value, key, order
 from dscheck.checker.notation.variables import (
     DictVariable,
@@ -126,6 +126,13 @@ class SplitSlot:
         """For each result of `intern`: the value codes of the parts."""
         self._joined: dict[tuple[int, ...], Any] = {}
 
+    def limit_joins(self, limit: int) -> None:
+        """Raise CannotSplit if it has a resizable list, and has joined more than this many values."""
+        if len(self._joined) > limit:
+            for shape in self._split.shape.walk():
+                if isinstance(shape, ResizableShape):
+                    shape.give_up()
+
     def join(self) -> Any:
         if (codes := tuple(self._cells.numbers[self._span])) not in self._joined:
             self._joined[codes] = self._cells.encoding.slots.value(self._place, self._cells.numbers)
@@ -171,6 +178,7 @@ class Cells:
         """By owner and name: the cells of the variables whose assignments only the engine checks."""
         self.slots: list[Slot] = []
         """Those that the engine has been given."""
+        self.split_slots: list[SplitSlot] = []
         self._cells: list[Cell] = []
         self._by_holder: dict[Place | Collection, int] = {}
         self._grown: set[Slot] = set()
@@ -226,6 +234,8 @@ class Cells:
             intern = split.intern if split else partial(self.intern, slot)
             self.state.add_slot(slot.values, intern, number, member, split, whole is not place)
             self.slots.append(slot)
+            if split:
+                self.split_slots.append(split)
 
     def allocate(self, members: list[tuple[int, Any]]) -> None:
         """Give slots to new members, each with the number of its cell, in the order of a tracked run."""

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from dscheck._engine import Dispatcher, NeedsTracking
 from dscheck.checker.notation.precision import CannotSplit
@@ -38,6 +38,10 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.direct.policy import Policy
 
 T = TypeVar("T")
+
+_FREE_JOINS: Final = 512
+_STATES_PER_JOIN: Final = 16
+"""Beyond the free ones, a resizable list may be joined once in this many states."""
 
 
 class _DifferenceError(Exception):
@@ -80,6 +84,11 @@ class Executor:
             return self._call_installed(partial(self._dispatcher.answer, self, batch, not is_audit, compiler))
         except _DifferenceError as difference:
             raise self._explain(difference.tree, difference.error) from None
+
+    def limit_joins(self, states: int) -> None:
+        """Raise CannotSplit for a resizable list that runs in CPython keep reading: one slot is faster."""
+        for slot in self._run.cells.split_slots:
+            slot.limit_joins(_FREE_JOINS + states // _STATES_PER_JOIN)
 
     def _call_installed(self, function: Callable[[], T]) -> T:
         """Call a function, while the model's variables are read from the cells."""

@@ -66,6 +66,8 @@ class DirectRunner:
 
     def plan(self, states: int, missed: list[int]) -> tuple[list[bool], list[int]] | None:
         """Choose between tracked and direct runs; see `Policy.plan`."""
+        if self._executor is not None:
+            self._executor.limit_joins(states)
         return self.policy.plan(states, missed, self._is_possible)
 
     def run(self, batch: DirectBatch) -> None:

@@ -208,7 +208,7 @@ def _list_values(table: Slots, slot: Slot) -> Iterator[tuple[Slot, int, Any]]:
     for varied in parts:
         for number, value in varied.cover_values().items():
             stored = [value if part is varied else part.values[0] for part in parts]
-            yield varied, number, table.splits[slot.place].join(stored)
+            yield varied, number, table.splits[slot.place].join(stored, is_padded=True)
 
 
 def _find_excluded_fields(message: Message, types: FiniteTypes, model: type) -> Iterator[Subject]:

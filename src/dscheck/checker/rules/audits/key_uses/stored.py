@@ -116,7 +116,7 @@ class Stored:
         if split := self._splits.get(place):
             columns = list(map(self._list_values, split.parts))
             rows = islice(zip(*map(cycle, columns), strict=True), max(map(len, columns)))
-            values = list(map(split.join, rows))
+            values = [split.join(row, is_padded=True) for row in rows]
         for value in values:
             if place.within is None:
                 yield list(map(unpack, value)) if type(value) is Items else unpack(value)
