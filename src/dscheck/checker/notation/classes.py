@@ -64,8 +64,20 @@ _KINDS: Final[dict[type, str]] = {
     WithoutIdentity: "singleton",
 }
 
+
+class _FunctionClasses(dict[FunctionType, type | None]):
+    """The leaf class of each function, which the codec needs for every frame. A hit runs no Python code."""
+
+    def __missing__(self, function: FunctionType) -> type | None:
+        if not is_global_function(function):
+            return None
+        if "<locals>" not in function.__code__.co_qualname:  # a decorator's result may lose its global name
+            self[function] = HasIdentity
+        return HasIdentity
+
+
 _FINDERS: Final[dict[type, Callable[[Any], type | None]]] = {
-    FunctionType: lambda function: HasIdentity if is_global_function(function) else None,
+    FunctionType: _FunctionClasses().__getitem__,
     BuiltinFunctionType: lambda function: HasIdentity if is_unbound(function) else None,
 }
 """The `find_leaf_class` of the classes whose valid values are identified by their address."""

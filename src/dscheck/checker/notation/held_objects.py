@@ -93,6 +93,9 @@ class Holder(Protocol):
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any: ...
 
+    def wrap_for_write(self, owner: Any, container: Any) -> Any:
+        """Like `coerce`, but it may leave out the checks that `prepare_write` makes."""
+
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
         """Return the objects nested in `held` (a table's entries), each with its target."""
 
@@ -221,7 +224,9 @@ class Bindings:
             if change == CHANGED or not run.is_read_only(layout)
         }
         for target, container in self.real.items():
-            self._current[target] = target.variable.coerce(target.owner, container)
+            is_written = target.owner.layout in layouts
+            wrap = target.variable.wrap_for_write if is_written else target.variable.coerce
+            self._current[target] = wrap(target.owner, container)
         writes = list(self._prepare_writes(run, layouts))
         writes += [prepare() for layout, prepare in self.commit_links.items() if layout in layouts]
         for write in writes:
@@ -261,6 +266,7 @@ class Bindings:
         for builtin in self._borrowed.values():
             builtin.restore()
         self.buffers.clear()  # these refer to the run, and a cycle would wait for the garbage collector
+        self.commit_links.clear()
         while self.at_end:
             self.at_end.pop()()
 

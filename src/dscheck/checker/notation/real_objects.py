@@ -15,8 +15,10 @@ from there. After `self.queue.append(job)` and `self.index[1] = job`:
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Packed, list_containers, list_repeated
@@ -156,21 +158,34 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
     for variable, value in (run.bindings.values | run.bindings.real).items():
         if variable.owner.layout is layout:
             held[None if variable.owner is layout.model else variable.owner, variable.name] = value
-    containers = {variable: list_containers(value) for variable, value in held.items()}
-    # A value records the references among its objects, but a list or dict variable stores its items apart.
-    for (node, name), value in held.items():
-        if not layout.variable(layout.model if node is None else node, name).holds_value:
-            containers[node, name] += list_repeated(value)
     kept, of_globals = layout.globals.kept, layout.globals.filled
-    counts = Counter(
-        id(part) for listed in (*containers.values(), *map(list_containers, of_globals)) for part in listed
-    )
-    shared = in_order(
-        {variable for variable in held if any(counts[id(part)] > 1 for part in containers[variable])}
-    )
+    shared = in_order(_find_sharing_variables(layout, held))
     objects = (*map(held.__getitem__, shared), *(one.value for one in kept), *of_globals)
-    numbers = {part: number for number, part in enumerate(dict.fromkeys(map(id, list_containers(objects))))}
-    names, positions = tuple(one.name for one in kept), tuple(numbers[id(part)] for part in of_globals)
+    names, positions = tuple(one.name for one in kept), _find_positions(of_globals, objects)
     links = Links(tuple(shared), pack_whole(objects), names, positions) if objects else None
     is_same = links == run.read(place) and not run.follows_identity
     return lambda: None if is_same else run.write(place, links)
+
+
+def _find_sharing_variables(layout: Layout, held: dict[tuple[Any, str], Any]) -> set[tuple[Any, str]]:
+    """Return the variables that have a container twice, or one that another variable or a global has too."""
+    containers = {variable: list_containers(value) for variable, value in held.items()}
+    of_globals = map(list_containers, layout.globals.filled)
+    counts = Counter(map(id, chain(*containers.values(), *of_globals)))
+    repeated = {address for address, count in counts.items() if count > 1}
+    shared = set()
+    for (node, name), value in held.items():
+        # A value records the references among its objects, but a container variable stores its items apart.
+        is_one_value = layout.variable(layout.model if node is None else node, name).holds_value
+        has_shared = not repeated.isdisjoint(map(id, containers[node, name]))
+        if has_shared or (not is_one_value and list_repeated(value)):
+            shared.add((node, name))
+    return shared
+
+
+def _find_positions(containers: Sequence[Any], objects: tuple[Any, ...]) -> tuple[int, ...]:
+    """Return the number of each container among all those in `objects`."""
+    if not containers:
+        return ()
+    numbers = {part: number for number, part in enumerate(dict.fromkeys(map(id, list_containers(objects))))}
+    return tuple(numbers[id(container)] for container in containers)

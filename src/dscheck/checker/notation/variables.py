@@ -35,7 +35,7 @@ from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
 from dscheck.checker.notation.global_objects import copy_constant
-from dscheck.checker.notation.held_objects import CHANGED, Target, Write
+from dscheck.checker.notation.held_objects import CHANGED, BorrowedContainer, Target, Write
 from dscheck.checker.notation.item_buffer import freeze_items
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.members import list_members
@@ -376,6 +376,9 @@ class ObjectVariable(Variable, ABC):
             require_whole(owner, self.name, f"it is assigned {with_article(value.__class__.__name__)}")
         return self.make_tracked(owner, key).replaced_by(value)
 
+    def wrap_for_write(self, owner: Any, container: Any) -> Any:
+        return self.coerce(owner, container)
+
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
         return ()
 
@@ -459,6 +462,11 @@ class TableVariable(ObjectVariable):
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> TrackedTable:
         return self.make_tracked(owner).replaced_by(value)
+
+    def wrap_for_write(self, owner: Any, container: Any) -> TrackedTable:
+        if self.is_hidden:  # only processes assign its entries, and checking them would pack every frame
+            return TrackedTable(owner, self.name, self.entries, BorrowedContainer(container))
+        return self.coerce(owner, container)
 
     def entry(self, key: Hashable) -> Variable:
         return self.declared.get(key, self.entries)
