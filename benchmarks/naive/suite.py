@@ -31,5 +31,6 @@ CASES: Final = {
     "life": Case("Life", {"rows": 4, "columns": 4}, {"rows": 2, "columns": 2}),
     "job_tracker": Case("JobTracker", {"n": 3, "jobs": 7}, {"n": 2, "jobs": 2}),
     "consumer_group": Case("ConsumerGroup", {"n": 4, "partitions": 6}, {"n": 2, "partitions": 2}),
+    "lease_table": Case("Leases", {"n": 2, "resources": 5}, {"n": 1, "resources": 2}),
 }
 """By the name of the module in `models/`."""

@@ -17,6 +17,9 @@ from support.source_tree import ROOT
 
 pytestmark = pytest.mark.slow
 
+WITH_OBJECTS = ("lease_table",)
+"""The naive models of which no run is compiled."""
+
 
 def list_models(benchmark: str) -> list[str]:
     return sorted(file.stem for file in (ROOT / "benchmarks" / benchmark / "models").glob("[a-z]*.py"))
@@ -36,7 +39,7 @@ def test_the_catalogue_and_its_mutants(model):
 
 
 @pytest.mark.sampled(ci=8)
-@pytest.mark.parametrize("name", list_models("naive"))
+@pytest.mark.parametrize("name", [name for name in list_models("naive") if name not in WITH_OBJECTS])
 def test_the_naive_models(name, monkeypatch):
     monkeypatch.syspath_prepend(ROOT)
     case = import_module("benchmarks.naive.suite").CASES[name]

@@ -220,4 +220,16 @@ def _builds_set(code: CodeType, names: frozenset[str]) -> bool:
     if may_build_set(code) or not names.isdisjoint(("set", "frozenset")):
         return True
     definition = None if names.isdisjoint(_VIEWS) else find_syntax(code)
-    return definition is not None and any(isinstance(node, _SET_OPERATOR) for node in ast.walk(definition))
+    return definition is not None and any(map(_may_be_set_operation, ast.walk(definition)))
+
+
+def _may_be_set_operation(node: ast.AST) -> bool:
+    """The operators of a view raise for a number, so `count -= 1` gives no set."""
+    match node:
+        case ast.BinOp(left, operator, right) | ast.AugAssign(left, operator, right):
+            return isinstance(operator, _SET_OPERATOR) and not (_is_number(left) or _is_number(right))
+    return False
+
+
+def _is_number(node: ast.expr) -> bool:
+    return isinstance(node, ast.Constant) and isinstance(node.value, int | float)
