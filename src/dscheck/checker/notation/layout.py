@@ -33,6 +33,7 @@ from dscheck.checker.notation.code_index.proxy_uses import ProxyUses
 from dscheck.checker.notation.codec import is_packed
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
@@ -143,8 +144,14 @@ class Layout:
 
     def update_code(self) -> None:
         """Index the code again, with all initial states. Its globals may also have changed since set-up."""
-        assigned = (one for start in self.starts for one in (*start.values.values(), *start.sent))
-        distinct = {one if type(one) is Packed else id(one): one for one in assigned}
+        distinct: dict[Hashable, Any] = {}
+        for start in self.starts:
+            for value in (*start.values.values(), *start.sent):
+                if type(value) in values.SCALARS:
+                    continue
+                # Thousands of initial lists are mostly combinations of a few items.
+                for one in value.items if type(value) is Items else (value,):
+                    distinct[one if type(one) is Packed else id(one)] = one
         keys = [place.key for place in self._places.values()]
         classes = sorted(self.singletons.classes, key=attrgetter("__name__"))
         stored = [*self.domains.values(), *distinct.values(), *keys, *classes]
@@ -212,6 +219,8 @@ class Layout:
         self.singletons.check()
         self.globals.check()
         for reason, *sites in self.sharing.conflicts:
+            if reason == "shared" and self.precision.keeps_sharing:
+                continue
             first, second, changed = map(hide_frames, sites)
             if reason == "global":
                 self.globals.check(first, changed)
@@ -225,7 +234,7 @@ class Layout:
                     f"the record in {first} has a cached_property, and {changed} is changed in place, which "
                     "would leave the cached result outdated; write @property"
                 )
-            if reason == "shared" and not self.precision.keeps_sharing:
+            if reason == "shared":
                 holders = f"two of {first}" if first == second else f"{first} and {second}"
                 raise NeedsPrecision(
                     f"{holders} refer to one object, and {changed} is changed in place, which would change "
