@@ -4,6 +4,8 @@ import asyncio
 from collections import OrderedDict
 from unittest.mock import patch
 
+import pytest
+
 from dscheck import Model, action, choose, explore, process, var
 from dscheck.checker.notation import classes, real_objects, variables
 from dscheck.checker.notation.code_index import contents
@@ -23,6 +25,7 @@ class Locking(Model):
             await asyncio.sleep(0)
 
 
+@pytest.mark.slow
 def test_a_step_of_a_coroutine_lists_each_variable_once():
     system = explore(Locking(), depth=2, audit="none").graph.system
     with (

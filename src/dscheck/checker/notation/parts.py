@@ -21,7 +21,7 @@ from dscheck.checker.notation.entries import MISSING
 from dscheck.checker.notation.held_objects import CHANGED, Write
 from dscheck.checker.notation.run import Place, Run, represent_stored
 from dscheck.checker.notation.sequences import Contents, TrackedList
-from dscheck.checker.notation.shapes import ResizableShape, Shape, list_class_members
+from dscheck.checker.notation.shapes import Part, ResizableShape, Shape, list_class_members
 from dscheck.checker.notation.tables import LazyViews
 from dscheck.checker.notation.values import SCALARS
 
@@ -161,7 +161,7 @@ class PartBuffer:
             self.shape.give_up()
         return lambda: run.bindings.written_parts.update(written)
 
-    def _list_resizing_writes(self) -> Iterator[tuple[Place, Hashable]]:
+    def _list_resizing_writes(self) -> Iterator[tuple[Part, Hashable]]:
         if isinstance(self.shape, ResizableShape) and self._whole is not None:
             yield self.shape.length, len(self._whole)
             yield from self.shape.pad(len(self._whole), self._count_stored())
