@@ -41,6 +41,13 @@ def test_a_step_reads_only_the_length_and_its_field():
 
 
 @pytest.mark.slow
+def test_its_methods_are_compiled():
+    result = explore(Growing(), direct="on", compile="check")
+    assert (result.states, is_resizable(result)) == (80, True)
+    assert all(cost.compiled_runs == cost.direct_runs > 0 for cost in result.profile)
+
+
+@pytest.mark.slow
 def test_a_list_that_cpython_keeps_joining_is_stored_whole(monkeypatch):
     monkeypatch.setattr(executor, "_FREE_JOINS", 8)
     result = explore(Growing(), direct="on", compile="off")

@@ -1,12 +1,13 @@
 //! Thaws and stores a *split* value, whose parts have slots of their own (notation/shapes.py).
 //!
 //! Its *shape* is a stored container of the same form, with the number of a slot in place of each part, as in
-//! `[{"count": 4}, {"count": 5}]`. It is `None` for a value with objects.
+//! `[{"count": 4}, {"count": 5}]`. It is `None` for a value with objects. That of a resizable list is a
+//! tuple: the slot of its length, and a list with a shape for each position up to its capacity.
 
 use super::commit::Writes;
 use super::heap::Origin;
 use super::machine::{Machine, Step};
-use super::program::{Cell, Form};
+use super::program::{Cell, Form, Question};
 use super::state::{HOLDS_OBJECTS, extend_path};
 use super::value::{Kind, Value};
 
@@ -24,12 +25,27 @@ impl Machine<'_> {
         if is_split { self.program.slots[cell.slot as usize].shape } else { None }
     }
 
+    /// Returns the slot of the length if the shape is resizable, and the container with its children.
+    fn open_shape(&self, shape: Value) -> (Option<u32>, Value) {
+        if matches!(shape, Value::Stored(_)) && self.kind(shape) == Kind::Tuple {
+            if let [Value::Int(length_slot), positions] = *self.items(shape) {
+                return (Some(length_slot as u32), positions);
+            }
+        }
+        (None, shape)
+    }
+
     /// `old` is as for `thaw`.
     pub fn thaw_shape(&mut self, shape: Value, old: Value, origin: Origin) -> Step {
         if !matches!(shape, Value::Stored(_)) {
             return self.fall_back(HOLDS_OBJECTS);
         }
+        let (length_slot, shape) = self.open_shape(shape);
         let (kind, mut items) = (self.kind(shape), self.copy_items(shape));
+        if let Some(slot) = length_slot {
+            let Value::Int(length) = self.slot_value(slot)? else { unreachable!("a length is an int") };
+            items.truncate(length as usize);
+        }
         let (id, former) = self.reuse(old, kind, origin);
         for position in (0..items.len()).filter(|&position| !is_key(kind, position)) {
             let part = if let Value::Int(slot) = items[position] {
@@ -77,6 +93,7 @@ impl Machine<'_> {
     }
 
     pub fn store_shape(&mut self, shape: Value, object: Value, path: u64, writes: &mut Writes) -> Step<()> {
+        let (length_slot, shape) = self.open_shape(shape);
         let (Value::Stored(shape_id), Value::Local(id)) = (shape, object) else {
             return self.fall_back("it stores a constant or an object in a nested value");
         };
@@ -84,12 +101,20 @@ impl Machine<'_> {
             return Ok(());
         }
         let (kind, expected) = (self.kind(shape), self.program.store.items(shape_id));
-        if self.kind(object) != kind || self.items(object).len() != expected.len() {
+        let length = self.items(object).len();
+        let fits = if length_slot.is_some() { length <= expected.len() } else { length == expected.len() };
+        if self.kind(object) != kind || !fits {
             return self.fall_back(CHANGES_SHAPE);
         }
         self.expect_plain(object)?;
         self.hold(object, path);
-        for (position, &child) in expected.iter().enumerate() {
+        if let Some(slot) = length_slot {
+            self.write(slot, Value::Int(length as _), writes);
+            for &unused in &expected[length..] {
+                self.store_padding(unused, writes)?;
+            }
+        }
+        for (position, &child) in expected[..length].iter().enumerate() {
             let item = self.items(object)[position];
             if is_key(kind, position) {
                 if item != child && !self.is_same(child, item)? {
@@ -104,6 +129,23 @@ impl Machine<'_> {
             } else {
                 self.store_shape(child, item, path, writes)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Gives the value code 0 to a part, or to all parts of a shape, beyond the length of a resizable list.
+    fn store_padding(&mut self, child: Value, writes: &mut Writes) -> Step<()> {
+        if let Value::Int(slot) = child {
+            match self.program.slots[slot as usize].values.first() {
+                Some(&Value::UNSET) => return self.fall_back(HOLDS_OBJECTS),
+                Some(&padding) => self.write(slot as u32, padding, writes),
+                None => return self.ask(None, Question::SlotValues(slot as u32)),
+            }
+            return Ok(());
+        }
+        let kind = self.kind(child);
+        for position in (0..self.items(child).len()).filter(|&position| !is_key(kind, position)) {
+            self.store_padding(self.items(child)[position], writes)?;
         }
         Ok(())
     }

@@ -43,7 +43,7 @@ from dscheck._compat.translation import translate_names
 from dscheck._engine import LevelDiffers, ModelChanged, read_level_sizes
 from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
-from dscheck.checker.notation.precision import Precision
+from dscheck.checker.notation.precision import MEMBERS, Precision
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
@@ -71,6 +71,7 @@ _MANIFEST_SHAPE: Final = {
     "merges_resets?": bool,
     "finds_stuck?": bool,
     "indexes_code?": bool,
+    "chooses_members?": bool,
     "unsplit?": [str],
     "expected_levels?": [int],
     "corrections?": {"*": int},
@@ -159,6 +160,7 @@ class Checkpoint:
             "merges_resets": True,
             "finds_stuck": True,
             "indexes_code": True,
+            "chooses_members": True,
             **({} if self._request.coverage else {"unsplit": []}),
             **fields,
         }
@@ -250,8 +252,11 @@ class Checkpoint:
 
     @property
     def unsplit(self) -> frozenset[str] | None:
-        """As for `System`. Release 0.6.0 split nothing."""
-        return frozenset(self._manifest["unsplit"]) if "unsplit" in self._manifest else None
+        """As for `System`. Release 0.6.0 split nothing, and 0.7.0 made no member choices."""
+        if "unsplit" not in self._manifest:
+            return None
+        labels = frozenset(self._manifest["unsplit"])
+        return labels if "chooses_members" in self._manifest else labels | {MEMBERS}
 
     def restart_unsplit(self, labels: frozenset[str]) -> None:
         self._journal.unlink(missing_ok=True)  # the expected levels remain, since the states are the same
@@ -372,7 +377,7 @@ class Checkpoint:
             raise CheckpointReopened
         if (
             self._manifest.get("encoding", 1) < _ENCODING
-            or "indexes_code" not in self._manifest  # other values and invariants may be split now
+            or "chooses_members" not in self._manifest  # other values and invariants may be split now
             or self._manifest.get("bytecode") != _name_bytecode()
             or self._manifest.get("compiles", False) != (self._request.compile != "off")
             or (self._request.coverage and self.unsplit is not None)

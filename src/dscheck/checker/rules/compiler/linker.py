@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import inspect
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, MutableSequence, Sequence
 from enum import Enum
 from functools import cache, cached_property
 from itertools import zip_longest
@@ -36,6 +36,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.run import Disabled
+from dscheck.checker.notation.shapes import Part, ResizableShape, Shape
 from dscheck.checker.notation.type_calls import restore_builtin
 from dscheck.checker.notation.values import in_order
 from dscheck.checker.notation.variables import Variable
@@ -271,11 +272,19 @@ class Linker:
         slots, place = self._system.encoding.slots, self._run.cells.slots[slot].place
         shape = slots.splits[place].shape
         if any(
-            one.cls not in (list, dict) and objects.list_fields(one.cls) != (*one.children,)
+            one.cls not in (list, MutableSequence, dict) and objects.list_fields(one.cls) != (*one.children,)
             for one in shape.walk()
         ):
             return None
-        return shape.join(slots[part].number for part in shape.parts)
+        return self._number_parts(shape)
+
+    def _number_parts(self, shape: Shape | Part) -> Any:
+        if isinstance(shape, Part):
+            return self._system.encoding.slots[shape].number
+        container = shape.build(map(self._number_parts, shape.children.values()))
+        if isinstance(shape, ResizableShape):
+            return self._number_parts(shape.length), container
+        return container
 
     def unpack(self, slot: int, stored: Any) -> Any:
         held = self._run.cells.slots[slot]
