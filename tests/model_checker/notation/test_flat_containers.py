@@ -17,6 +17,14 @@ STATEMENTS = [
     "self.log = [n, n % 2 == 0]",
     "self.log += [n]",
     "self.log.append([n])",
+    "self.log.append([0])",
+    "self.log.append(SHARED)",
+    "self.log.append([SHARED])",
+    "self.log.append((SHARED,))",
+    "self.log = [[0]] * 2",
+    "self.log.append([0]); self.table['a'] = self.log[-1]",
+    "self.log.append([0]); self.x = self.log[-1]",
+    "self.named[0] = {'a': [n % 2]}",
     "self.log = SHARED",
     "self.log = SHARED; self.log.append(n)",
     "self.log = self.s.log",
@@ -137,6 +145,24 @@ def test_every_kind_of_container_stays_flat(monkeypatch):
     set_up([TOUCH_ALL], "log = self.log; self.seen = {1}; require(n == 5)")
     [flat] = learned
     assert [one.is_flat for one in flat._known.values()] == [True] * 7
+
+
+def test_unshared_records_stay_flat(monkeypatch):
+    learned, learn = [], flat_containers.FlatVariables.learn
+    monkeypatch.setattr(setup, "_RUNS_WITH_PROXIES", 1)
+    monkeypatch.setattr(
+        flat_containers.FlatVariables, "learn", lambda *args: (learned.append(args[0]), learn(*args))
+    )
+    set_up(["self.named = {0: {'a': [n % 2]}}; self.log.append({n % 2})"], "pass")
+    assert len(learned) == 2  # one run with proxies for each value
+    assert all(one.is_flat for one in learned[0]._known.values())
+
+
+@pytest.mark.parametrize(
+    "rare", ["self.log[-1] = SHARED", "self.log[-1] = self.log[-2]", "self.x = self.log[-1]"]
+)
+def test_a_late_run_may_share_a_known_record(monkeypatch, rare):
+    compare(monkeypatch, ["self.log += [[7], [7]]"], rare)
 
 
 def test_the_last_run_may_fail_a_guard_before_it_sets_an_attribute():

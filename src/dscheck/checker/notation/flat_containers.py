@@ -1,21 +1,23 @@
 """Built-in containers for the later runs of `setup`, on which these are several times as fast as on proxies.
 
-A list, set, dict or table variable is *flat* if it has only immutable values, and nothing else refers to its
-container. It then needs no commit: an instance attribute hides its descriptor, and is read when `setup` has
+A list, set, dict or table variable is *flat* if nothing else refers to its container, or to a container or record in
+that. It then needs no commit: an instance attribute hides its descriptor, and is read when `setup` has
 returned. A run that turns out otherwise raises `NeedsProxies`, and is repeated.
 """
 
 from __future__ import annotations
 
+import gc
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
+from dataclasses import is_dataclass
 from itertools import compress
 from operator import is_, is_not
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from dscheck._engine import Packed
-from dscheck.checker.notation.codec import SortedSet
+from dscheck.checker.notation.codec import SortedSet, pack
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Disabled, Place, Run
@@ -35,6 +37,9 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.setup import SetupRun
 
 
+_MAX_PARTS: Final = 1_000
+
+
 class NeedsProxies(ControlFlow):
     """The run must be repeated without built-in containers."""
 
@@ -49,6 +54,8 @@ class FlatVariable(ABC):
         """Those that it has held in this run."""
         self._originals: list[Any] = []
         """Their contents when they were assigned."""
+        self.validated: set[Packed] = set()
+        """The mutable items that runs with proxies have stored in it."""
 
     def install(self) -> None:
         self._attributes[self.name] = container = type(self._declared)(self._declared)
@@ -76,10 +83,22 @@ class FlatVariable(ABC):
             for container, original in reversed([*zip(self._containers, self._originals, strict=True)]):
                 container.clear()
                 (container.update if isinstance(container, dict | set) else container.extend)(original)
+        self._originals.clear()  # they refer to the items too
 
     @abstractmethod
     def list_writes(self, run: Run) -> Iterable[tuple[Place, Any]]:
         """Return the writes that store the container's contents, or raise NeedsProxies."""
+
+    def _freeze(self, items: Collection[Any]) -> Collection[Any]:
+        """Return the stored values for the items of its container, which must not be a copy."""
+        if _are_values(items):
+            return items
+        if not _are_unshared(items):
+            self._give_up()
+        frozen = [pack(item, self.name) for item in items]
+        if not self.validated.issuperset(one for one in frozen if type(one) is Packed):
+            raise NeedsProxies
+        return frozen
 
     def _give_up(self) -> NoReturn:
         self.is_flat = False
@@ -88,8 +107,7 @@ class FlatVariable(ABC):
 
 class _FlatList(FlatVariable):
     def list_writes(self, run: Run) -> Iterable[tuple[Place, Any]]:
-        if not _are_values(items := tuple(self._containers[-1])):
-            self._give_up()
+        items = tuple(self._freeze(self._containers[-1]))
         return [(self.owner.layout.place(self.owner, self.name), Items(items))]
 
 
@@ -102,8 +120,9 @@ class _FlatTable(FlatVariable):
 
     def list_writes(self, run: Run) -> Iterable[tuple[Place, Any]]:
         table = self._containers[-1]
-        if not _are_values(values := table.values()) or [*table] != self._keys:
+        if [*table] != self._keys:
             self._give_up()
+        values = self._freeze(table.values())
         return compress(zip(self._places, values, strict=True), map(is_not, values, self._declared.values()))
 
 
@@ -132,10 +151,9 @@ class _FlatCollection(FlatVariable):
             self._give_up()
         if not isinstance(container, dict):
             return (self._cleared | dict.fromkeys(places, True)).items()
-        if not _are_values(container.values()):
-            self._give_up()
+        values = self._freeze(container.values())
         run.reorder(self._collection, known)
-        return [*self._cleared.items(), *zip(places, zip(container.values()), strict=True)]
+        return [*self._cleared.items(), *zip(places, zip(values), strict=True)]
 
 
 class FlatVariables:
@@ -153,6 +171,9 @@ class FlatVariables:
                 self._known[place.owner, place.name] = _create(place)
             if isinstance(flat := self._known[place.owner, place.name], _FlatCollection) and value:
                 flat.places[place.key] = place
+            if flat is not None:
+                items = value if type(value) in (Items, tuple) else (value,)
+                flat.validated.update(item for item in items if type(item) is Packed)
         self._by_owner.clear()
         for flat in self._known.values():
             if flat and flat.is_flat:
@@ -203,6 +224,25 @@ def _create(place: Place) -> FlatVariable | None:
             if not layout.collection(owner, name).has_positions:
                 return _FlatCollection(owner, name, variable.initial)
     return None
+
+
+def _are_unshared(items: Iterable[Any]) -> bool:
+    """Return whether these are trees of built-in containers and dataclasses, with no other reference to a node."""
+    holder: list[Any] = [[]]  # its item shows what the count is without any other reference
+    parts = [*holder, *filter(_is_mutable, items)]
+    position = 1
+    while position < len(parts):
+        if type(parts[position]) not in (list, dict, set) and not is_dataclass(parts[position]):
+            return False
+        if len(parts) > _MAX_PARTS:  # as in a cycle
+            return False
+        parts += filter(_is_mutable, gc.get_referents(parts[position]))
+        position += 1
+    return len({*map(sys.getrefcount, parts)}) == 1
+
+
+def _is_mutable(value: Any) -> bool:
+    return not (type(value) in SCALARS or type(value) is type or is_value(value))
 
 
 def _are_values(values: Collection[Any]) -> bool:

@@ -149,8 +149,8 @@ class Layout:
             for value in (*start.values.values(), *start.sent):
                 if type(value) in values.SCALARS:
                     continue
-                # Thousands of initial lists are mostly combinations of a few items.
-                for one in value.items if type(value) is Items else (value,):
+                # Thousands of initial lists and entries are mostly combinations of a few items.
+                for one in value if type(value) in (Items, tuple) else (value,):
                     distinct[one if type(one) is Packed else id(one)] = one
         keys = [place.key for place in self._places.values()]
         classes = sorted(self.singletons.classes, key=attrgetter("__name__"))

@@ -26,7 +26,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import repeat
+from itertools import compress, count, repeat
 from operator import is_
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -366,11 +366,10 @@ class Group:
         return self._next[after]
 
     def _find_member(self, after: int, state: State) -> int:
-        size = len(state)
-        for position, slot in enumerate(self.slots[after:], after + 1):
-            if slot < size and state[slot]:
-                return position
-        return 0
+        try:
+            return next(compress(count(after + 1), map(state.__getitem__, self.slots[after:])), 0)
+        except IndexError:  # the state is older than a slot
+            return self._find_member(after, pad_state(state, max(self.slots) + 1))
 
     def observations(self) -> set[int]:
         return {self.size.number, *(observation.number for observation in self._next.values())}

@@ -57,7 +57,7 @@ _MAX_HEAD_START: Final = 24_000
 A method whose footprints are rarely reused needs a tracked run in most states, which costs over 8. That
 exceeds the 4 that it gains, so it soon runs directly anyway. A method that costs less usually has all its
 footprints before it reaches the limit, and never needs a direct run. That saves little once the search runs
-any method compiled, so the head start then ends for all.
+any method compiled, so the head start then ends for all. Only one that chooses members keeps it throughout.
 """
 _MANY_VALUES: Final = 256
 _STATES_PER_VALUE: Final = 16
@@ -100,6 +100,9 @@ class Method:
     """
     has_trigger: bool = False
     """For @leads_to: whether its first condition has held in a direct run."""
+    chooses_members: bool = False
+    """Whether its footprints have member choices. Each then serves many states, and a direct run repeats the
+    work for all members."""
     trees: list[int] = field(default_factory=list)
     tracked_runs: int = 0
     tracked_cost: int = 0
@@ -202,6 +205,7 @@ class Policy:
         method.tracked_cost += _RUN_COST + len(footprint.path) + _VIEW_COST * footprint.run.new_list_views
         method.tracked_cost += _CODEC_COST * footprint.run.codec_calls
         method.loop_cost += _LOOP_COST * footprint.run.listings
+        method.chooses_members |= footprint.run.has_chosen_member
         method.needs_observation &= not footprint.path
         if method.tracked_cost > self._first_allowance // 2:  # a cheap method needs no estimate
             method.last_paths.append(footprint.path)
@@ -258,14 +262,17 @@ class Policy:
             earned //= _SLOWDOWN
         may_be_compiled = self.is_for_walks and method.direct_runs < _MOSTLY_COMPARED_RUNS
         speedup = _COMPILED_SPEEDUP if method.is_compiled or may_be_compiled else 1
+        if method.chooses_members:
+            speedup = 1
         earned //= speedup**2 if self.is_for_walks else speedup
         if self.is_for_walks and speedup > 1:
             earned = min(earned, _MAX_EARNED_IN_WALKS)
         if self.is_for_walks and not method.direct_runs:
             return _FIRST_WALK_ALLOWANCE
-        if not method.direct_runs:
+        if not method.direct_runs or method.chooses_members:
             many_values = max(_MANY_VALUES, states // _STATES_PER_VALUE)
-            if not has_compiled and method.count_values(self._slots) <= many_values:
+            may_start_ahead = method.chooses_members or not has_compiled
+            if may_start_ahead and method.count_values(self._slots) <= many_values:
                 earned += max(min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START) - method.loop_cost, 0)
         elif (count := method.estimate_footprints(self._slots)) <= min(
             method.direct_runs / (speedup * _DIRECT_RUNS_PER_FOOTPRINT), _FEW_FOOTPRINTS

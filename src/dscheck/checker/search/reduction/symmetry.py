@@ -32,6 +32,7 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.checkpoint import CheckpointError
+from dscheck.checker.search.forecast import forecast_states
 from dscheck.checker.search.reduction.symmetry_classes import (
     Classes,
     count_permutations,
@@ -72,6 +73,8 @@ _MAX_COMPARISONS: Final = 400_000
 """The engine verifies symmetry by comparing steps with their permutations. This many take half a second."""
 AUTO_THRESHOLD_STATES: Final = 200_000
 """With `symmetry="auto"`, the search restarts with reduction after this many states. Most end earlier."""
+_NEAR_END_FACTOR: Final = 3
+"""A search that is forecast to grow by less than this gains little, so it allows that much fewer direct runs."""
 MIN_RESUMED_STATES: Final = 1_000
 """A smaller search is not worth keeping while the reduction is tried."""
 
@@ -189,8 +192,10 @@ class SymmetryReduction:
         sample = SampledStates(system.encoding, search, report)
         classes = [part for members in classes for part in self._split_by_sample(system, sample, members)]
         # Symmetry is verified on footprints, which would be slow for a method that mostly has direct runs.
+        is_near_end = forecast_states(report.stored[:-1]) < _NEAR_END_FACTOR * report.states
+        states = report.states // _NEAR_END_FACTOR if is_near_end else report.states
         if count_permutations(classes) >= MIN_PERMUTATIONS and (
-            costly := system.direct.policy.list_costly(report.states)
+            costly := system.direct.policy.list_costly(states)
         ):
             self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
             return []

@@ -6,12 +6,14 @@ the initial states to themselves.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from functools import cache
+from itertools import starmap
 from math import factorial, prod
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Rules
+from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition, map_to_abstract
@@ -73,25 +75,31 @@ class _InitialStates:
     def __init__(self, concrete: Model, system: System) -> None:
         self._concrete = concrete
         self._encoding = Encoding(system.model, Rules(), system.encoding.monitored)
+        # Thousands of states are mostly combinations of a few *cells*, each a place with a value.
+        self._cells: list[tuple[Place, Any]] = []
+        self._numbers: dict[Hashable, int] = {}
         views = map(self._encoding.view, encode_initial_states(self._encoding))
-        self._states = [list(view.variables()) for view in views]
-        self._keys = {frozenset((place, key(value)) for place, value in state) for state in self._states}
+        self._states = {frozenset(starmap(self._number_cell, view.variables())) for view in views}
+
+    def _number_cell(self, place: Place, value: Any) -> int:
+        if (identity := (place, key(value))) not in self._numbers:
+            self._numbers[identity] = len(self._cells)
+            self._cells.append((place, value))
+        return self._numbers[identity]
 
     def are_invariant_under_swap(self, first: Atom, second: Atom) -> bool:
         """Return whether swapping two atoms, or their counterparts here, preserves the set of states."""
         atoms = map_to_abstract((first, second), self._concrete, self._encoding.model)
-        permutation = Transposition(self._encoding, *atoms)
-        try:
-            for state in self._states:
-                image = frozenset(
-                    (permutation.map_place(place), key(permutation.map_content(place, value)))
-                    for place, value in state
-                )
-                if image not in self._keys:
-                    return False
-        except NotPermutable:
-            return False
-        return True
+        permutation, images = Transposition(self._encoding, *atoms), []
+        for place, value in self._cells:
+            try:
+                image = permutation.map_place(place), key(permutation.map_content(place, value))
+            except NotPermutable:
+                return False
+            if image not in self._numbers:
+                return False
+            images.append(self._numbers[image])
+        return all(frozenset(map(images.__getitem__, state)) in self._states for state in self._states)
 
 
 def split_classes(classes: Classes, can_swap: Callable[[Atom, Atom], bool]) -> Classes:
