@@ -217,8 +217,12 @@ impl Machine<'_> {
 
     fn store_entries(&mut self, id: u32, dict: Value, path: u64, writes: &mut Writes) -> Step<()> {
         let (program, items) = (self.program, self.copy_items(dict));
-        let mut present = SmallVec::<[u32; 16]>::new();
+        let mut present = SmallVec::<[u32; 64]>::new();
         for (position, pair) in items.chunks_exact(2).enumerate() {
+            if let Some(slot) = self.find_unchanged_entry(id, position, pair) {
+                present.push(slot);
+                continue;
+            }
             let path = extend_path(path, Kind::Dict, pair, 0);
             let key = self.freeze(pair[0], Some(path), 1)?;
             let slot = self.find_slot(id, key)?;
@@ -241,6 +245,15 @@ impl Machine<'_> {
             return self.fall_back(CHANGES_SHAPE);
         }
         Ok(())
+    }
+
+    /// Returns the slot of a dict's entry, if it has had this position and this count, as most in a bag have.
+    fn find_unchanged_entry(&self, id: u32, position: usize, pair: &[Value]) -> Option<u32> {
+        let &[key, count @ Value::Int(_)] = pair else { return None };
+        let number = *self.list_former(id).get(position)?;
+        let slot = &self.program.slots[number as usize];
+        let entry = *slot.values.get(self.states.current.numbers[number as usize] as usize)?;
+        (slot.member == key && self.items(entry) == [count]).then_some(number)
     }
 
     pub fn write(&self, slot: u32, value: Value, writes: &mut Writes) {

@@ -34,7 +34,7 @@ impl WordBits {
 }
 
 impl Layout {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn observe(&self, rules: &RuleSet, words: &[u64], observation: Observation) -> u32 {
         match observation {
             Observation::Slot(slot) => self.fields[slot as usize].get(words),

@@ -114,6 +114,12 @@ def is_starting_loop(frame: FrameType) -> bool:
     )
 
 
+@once_per_instruction
+def is_result_iterated(frame: FrameType) -> bool:
+    """Return whether the result of the frame's current call goes straight to a comprehension or `for`."""
+    return is_bytecode_known() and [one.opname for one in _find_running(frame)[:2]] == ["CALL", "GET_ITER"]
+
+
 def find_target_span(frame: FrameType) -> Span | None:
     """If the frame is getting the next element of a loop, return the position of the loop's target."""
     if not is_bytecode_known():

@@ -15,13 +15,14 @@ A parameter `name` is a key of the dict, except in `_operator` and `__getattr__`
 from __future__ import annotations
 
 import operator
+import sys
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableMapping
 from copy import deepcopy
 from types import FunctionType
 from typing import Any, Self
 
-from dscheck.checker.notation.bytecode import identify_code
+from dscheck.checker.notation.bytecode import identify_code, is_result_iterated, is_starting_loop
 from dscheck.checker.notation.codec import Proxy
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
 from dscheck.checker.notation.global_objects import copy_constant
@@ -113,7 +114,16 @@ class TrackedDict(Proxy):
         return self._entries.count()
 
     def __iter__(self) -> Iterator[Any]:
-        return self._entries.iterate()
+        entries = self._entries
+        if isinstance(entries, EntryBuffer) and entries.can_filter and is_starting_loop(sys._getframe(1)):
+            return entries.iterate_in_loop(is_over_items=False)
+        return entries.iterate()
+
+    def items(self) -> Any:
+        entries = self._entries
+        if isinstance(entries, EntryBuffer) and entries.can_filter and is_result_iterated(sys._getframe(1)):
+            return entries.iterate_in_loop(is_over_items=True)
+        return self.to_builtin().items()
 
     def __getitem__(self, name: Hashable) -> Any:
         if (value := self._entries.find(name)) is MISSING:

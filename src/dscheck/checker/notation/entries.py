@@ -23,6 +23,7 @@ For `d = {"a": 1, "b": 2}`:
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
@@ -131,9 +132,33 @@ class EntryBuffer:
             return iter(self.read_all())
         return self._guard_iteration(self._list_keys(), self._change_count)
 
+    @property
+    def can_filter(self) -> bool:
+        return self._run.chooses_members and self._whole is None and not self._collection.has_positions
+
+    def iterate_in_loop(self, *, is_over_items: bool) -> Iterator[Any]:
+        """Return the keys or items for a `Loop`, which may skip some. It needs `can_filter`."""
+        return self._filter(self._change_count, is_over_items)
+
+    def _filter(self, change_count: int, is_over_items: bool) -> Iterator[Any]:
+        run, collection = self._run, self._collection
+        run.needs_all_members |= self._may_have_changed(change_count)
+        if (loop := run.open_loop(sys._getframe(1), collection.owner)) is None:
+            yield from self.read_all().items() if is_over_items else self.iterate()
+            return
+        selection = loop.select(collection, is_over_items=is_over_items)
+        run.has_chosen_member = True
+        for name in self._apply_changes(run.arrange(collection.sort(run.members(selection)), collection)):
+            yield (name, self.find(name)) if is_over_items else name
+            has_same_test = loop.select(collection, is_over_items=is_over_items) is selection
+            run.needs_all_members |= self._may_have_changed(change_count) or not has_same_test
+
+    def _may_have_changed(self, change_count: int) -> bool:
+        return self._change_count != change_count or self._whole is not None
+
     def _guard_iteration(self, names: list[Any], change_count: int) -> Iterator[Any]:
         for name in (*names, MISSING):
-            if (self._change_count != change_count or self._whole is not None) and self.count() != len(names):
+            if self._may_have_changed(change_count) and self.count() != len(names):
                 raise RuntimeError("dictionary changed size during iteration")
             if name is not MISSING:
                 yield name
@@ -141,9 +166,12 @@ class EntryBuffer:
     def _list_keys(self) -> list[Any]:
         if self._keys is None:
             self._keys = self._run.list_keys(self._collection)
+        return self._apply_changes(self._keys)
+
+    def _apply_changes(self, stored: list[Any]) -> list[Any]:
         if not (self._removed or self._used):
-            return self._keys
-        return [*dict.fromkeys([*(name for name in self._keys if name not in self._removed), *self._used])]
+            return stored
+        return [*dict.fromkeys([*(name for name in stored if name not in self._removed), *self._used])]
 
     def read_all(self) -> dict[Any, Any]:
         if self._whole is None:

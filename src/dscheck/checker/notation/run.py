@@ -205,6 +205,12 @@ class Run(ABC):
     """The container variables that the method has read through a live copy, each as its node and name."""
 
     splits: Mapping[Place, Split] = MappingProxyType({})
+    chooses_members = False
+    """Whether it is narrowed (rules/members/). Its loops over dicts then have filters too."""
+    has_chosen_member = False
+    """Whether it has made a member choice, even that of no member, or has filtered a dict."""
+    needs_all_members = False
+    """Whether it has found that it must not be narrowed."""
     has_part_proxies = False
     """Whether the method gets proxies for split values, instead of the joined ones."""
 

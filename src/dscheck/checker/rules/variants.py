@@ -8,7 +8,13 @@ from types import FunctionType
 
 from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.common.generated_code import bind_code, compile_function, fill, replace_fields
-from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, register_definition
+from dscheck.common.syntax import (
+    find_definition,
+    is_generated,
+    list_bound_names,
+    list_parameters,
+    register_definition,
+)
 from dscheck.common.user_frames import is_dscheck
 
 
@@ -27,6 +33,8 @@ class Definition:
         if type(callee) is not FunctionType or hasattr(callee, "__wrapped__"):
             return None
         if is_standard(callee.__module__) or is_dscheck(callee.__code__.co_filename):
+            return None
+        if is_generated(callee.__code__):  # a process, or a local function with the variables of one run
             return None
         found = find_definition(callee.__code__)
         return cls(callee) if found is not None and isinstance(found[0], ast.FunctionDef) else None

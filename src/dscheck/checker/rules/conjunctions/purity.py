@@ -70,6 +70,8 @@ _READING_METHODS: Final = frozenset(
 _OTHER_METHODS: Final = {
     name for cls in (list, set, deque, OrderedDict, Counter) for name in dir(cls)
 } - _READING_METHODS
+_PURE_HELPER: Final = object()
+"""Stands for a local function, which is checked with the function around it."""
 _STATEMENTS: Final = (
     *(ast.Return, ast.If, ast.For, ast.Match, ast.Assign, ast.AnnAssign, ast.Expr),
     *(ast.Assert, ast.Raise, ast.Pass, ast.Continue, ast.Break),
@@ -121,7 +123,11 @@ class Purity:
         if node in self._seen:
             return True
         self._seen.add(node)
-        return self._allows_all(ast.Module(node.body, []), _build_scope(node, function))
+        helpers = [one for one in node.body if isinstance(one, ast.FunctionDef) and _is_fixed(one, node)]
+        scope = _build_scope(node, function) | dict.fromkeys((one.name for one in helpers), _PURE_HELPER)
+        blocks = [(one.body, scope | dict.fromkeys(_list_locals(one))) for one in helpers]
+        blocks.append(([statement for statement in node.body if statement not in helpers], scope))
+        return all(self._allows_all(ast.Module(block, []), names) for block, names in blocks)
 
     def _allows_all(self, root: ast.AST, scope: dict[str, object]) -> bool:
         return all(
@@ -163,7 +169,7 @@ class Purity:
         return not is_called
 
     def _allows_object(self, value: object, *, is_called: bool) -> bool:
-        if any(value is function for function in _FUNCTIONS):
+        if value is _PURE_HELPER or any(value is function for function in _FUNCTIONS):
             return True
         if isinstance(value, FunctionType):
             return value is not require and self._is_pure_function(value)
@@ -173,9 +179,23 @@ class Purity:
         return not (is_called or callable(value))
 
 
+def _list_locals(node: ast.FunctionDef) -> list[str]:
+    """A name occurs once for each place that binds it."""
+    return [*list_parameters(node), *list_bound_names(node.body)]
+
+
+def _is_fixed(helper: ast.FunctionDef, outer: ast.FunctionDef) -> bool:
+    """Return whether neither a local function's name nor a local that it reads is assigned later."""
+    if helper.decorator_list or helper.args.defaults or any(helper.args.kw_defaults):
+        return False
+    used = {node.id for node in ast.walk(helper) if isinstance(node, ast.Name)} - {*_list_locals(helper)}
+    later = {*list_bound_names(outer.body[outer.body.index(helper) + 1 :])}
+    return _list_locals(outer).count(helper.name) == 1 and used.isdisjoint(later)
+
+
 def _build_scope(node: ast.FunctionDef, function: FunctionType) -> dict[str, object]:
     """Return the object of each name in a function; None for one that is not global."""
-    own = [*list_parameters(node), *list_bound_names(node.body), *function.__code__.co_freevars]
+    own = [*_list_locals(node), *function.__code__.co_freevars]
     return vars(builtins) | function.__globals__ | dict.fromkeys(own)
 
 

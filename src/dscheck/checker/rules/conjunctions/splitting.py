@@ -281,6 +281,8 @@ def _list_elements(container: Any) -> tuple[str, Sequence[Any]]:
 
 def _is_check(statement: ast.stmt) -> bool:
     """Return whether a statement can only return False, raise, or go on to the next one."""
+    if isinstance(statement, ast.FunctionDef):
+        return False
     nodes = list(ast.walk(statement))
     results = [node.value for node in nodes if isinstance(node, ast.Return)]
     in_loops = {

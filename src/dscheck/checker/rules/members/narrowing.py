@@ -84,7 +84,7 @@ class Narrower:
         def convert(node: ast.AST) -> ast.AST:
             if isinstance(node, ast.Return) and node.value:
                 return replace_fields(node, value=self.narrow(node.value, definition))
-            return map_children(node, convert)
+            return node if isinstance(node, ast.FunctionDef) else map_children(node, convert)
 
         return map_children(definition.node, convert).body
 

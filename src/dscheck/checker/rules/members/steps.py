@@ -18,7 +18,6 @@ from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.generated_code import fill_expression, map_children
-from dscheck.common.syntax import is_generated
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
@@ -45,10 +44,10 @@ class ActionNarrower:
     def try_narrowing(self, trees: Sequence[int], tried: int, state: State) -> bool:
         """Add the trees of an action to `narrowed`, if one of them then makes a member choice in this state."""
         system, instance = self._system, self._system.instances[tried]
-        if (function := self._variants(instance.source)) is instance.source:
+        if Definition.find(instance.source) is None:
             return False
         original = next(one for one in self._model.declared("action") if one.name == instance.name)
-        declared = replace(original, function=function)
+        declared = replace(original, function=self._variants(instance.source))
         for tree in trees:
             system.narrowed[tree] = action_step(self._model, declared, system.instances[tree].args).perform
         if self._chooses_member(tried, state):
@@ -81,7 +80,7 @@ class ActionNarrower:
 
     def _rewrite(self, definition: Definition) -> list[ast.stmt] | None:
         function = definition.function
-        if is_generated(function.__code__) or isgeneratorfunction(function):
+        if isgeneratorfunction(function):
             return None
         if any(isinstance(node, ast.Global | ast.Nonlocal) for node in ast.walk(definition.node)):
             return None

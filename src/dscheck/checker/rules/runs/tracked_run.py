@@ -57,13 +57,6 @@ class Diverged(ControlFlow):
 
 
 class TrackedRun(SlotRun):
-    chooses_members = False
-    """Whether narrowed code makes member choices in this run; see members/."""
-    has_chosen_member = False
-    """Whether it has made one, even that of no member."""
-    needs_all_members = False
-    """Whether narrowed code has found that the members cannot be taken one at a time."""
-
     def __init__(self, encoding: Encoding, observe: Observe, picks: Sequence[int] = ()) -> None:
         super().__init__(encoding.layout, encoding.slots, observe)
         self.picks: list[int] = []

@@ -14,6 +14,7 @@ dict that its code names.
     loops.py          whether the iterations of a loop commute
     heap.py           what a method has done to the abstract objects
     expressions.py    evaluates expressions
+    guards.py         what a test says of a stored key
     statements.py     executes statements and calls
     library.py        Python's and dscheck's own functions
     containers.py     the methods of containers

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import builtins
 from abc import ABC, abstractmethod
-from collections import Counter, defaultdict, deque
+from collections import ChainMap, Counter, defaultdict, deque
 from collections.abc import Hashable, ItemsView, Iterator, KeysView
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum, EnumType
@@ -17,6 +17,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.variables import Variable
+from dscheck.checker.rules.audits.key_uses.guards import Constants, list_implied, restrict
 from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
@@ -39,6 +40,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     only,
     unite,
 )
+from dscheck.checker.rules.filters.operands import UNKNOWN
 
 _SET_LIKE: Final = (*SETS, KeysView, ItemsView)
 _DISPLAYS: Final[dict[type, type]] = {ast.Tuple: tuple, ast.List: list, ast.Set: set}
@@ -55,6 +57,8 @@ class Scope:
     parent: Scope | None = None
     current: dict[str, Value] = field(default_factory=dict)
     """The locals whose last assignment is known. Any other may have each value that its frame has."""
+    constants: dict[str, Any] = field(default_factory=dict)
+    """The parameters that are never assigned, with their arguments as `Constants.evaluate` gives them."""
 
 
 @dataclass
@@ -62,6 +66,8 @@ class Call:
     node: ast.AST
     arguments: list[Value] = field(default_factory=list)
     keywords: dict[str, Value] = field(default_factory=dict)
+    constants: list[Any] = field(default_factory=list)
+    """Those of the first `arguments`, as in `Scope`."""
 
 
 def select_part(summary: Summary, index: ast.expr | None) -> Hashable:
@@ -108,6 +114,27 @@ class Expressions(ABC):
         """Evaluate a condition."""
         self.heap.read_size(value := self.evaluate(node))
         return value
+
+    def assume(self, test: ast.expr, outcome: bool) -> None:
+        """Restrict the locals to the values with which a test may have had this outcome."""
+        current = self.scope.current
+        for implied in list_implied(test, outcome):
+            names = {node.id for node in ast.walk(implied) if isinstance(node, ast.Name)}
+            for name in sorted(names & current.keys()):
+                current[name] = restrict(current[name], name, implied, self.constants, self.heap.stored)
+
+    @property
+    def constants(self) -> Constants:
+        return Constants(self._find_constant)
+
+    def _find_constant(self, name: str) -> Any:
+        scope: Scope | None = self.scope
+        while scope is not None:
+            if name in scope.names:
+                return scope.constants.get(name, UNKNOWN)
+            scope = scope.parent
+        function = self.scope.function
+        return ChainMap(list_captured(function), function.__globals__, vars(builtins)).get(name, UNKNOWN)
 
     def load(self, name: str) -> Value:
         scope: Scope | None = self.scope
@@ -294,8 +321,8 @@ class Expressions(ABC):
 
     def _evaluate_operator(self, node: ast.expr) -> Value:
         match node:
-            case ast.BoolOp(_, operands):
-                return unite(map(self.test, operands))
+            case ast.BoolOp():
+                return self._evaluate_operands(node)
             case ast.IfExp(condition, body, other):
                 self.test(condition)
                 return self.evaluate(body) | self.evaluate(other)
@@ -321,6 +348,14 @@ class Expressions(ABC):
                 self.heap.observe_whole(self.evaluate(shown))
                 return self.evaluate(specification) | self.heap.fail() if specification else STR
         return self.evaluate_control(node)
+
+    def _evaluate_operands(self, node: ast.BoolOp) -> Value:
+        before, result = dict(self.scope.current), NOTHING
+        for operand in node.values:
+            result |= self.test(operand)
+            self.assume(operand, isinstance(node.op, ast.And))
+        self.scope.current = {name: before[name] for name in self.scope.current}  # `:=` removes a name
+        return result
 
     def _compare(self, operator: ast.cmpop, left: Value, right: Value, left_node: ast.expr) -> None:
         heap, both = self.heap, left | right

@@ -20,7 +20,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.properties import before
 from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions
-from dscheck.checker.rules.audits.key_uses.loops import Exit, Loop, Mode
+from dscheck.checker.rules.audits.key_uses.loops import Access, Exit, Loop, Mode
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
     BOOL,
@@ -39,12 +39,17 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     unite,
 )
 
+_REPLACE_IN_TUPLE: Final = vars(Access)["_replace"].__code__
+"""All named tuples share this code."""
+
 
 def call_library(code: Expressions, function: Any, call: Call) -> Value:
     if function in _WITH_KEYWORDS:
         return _WITH_KEYWORDS[function](code, function, call)
     if function in _WITHOUT_KEYWORDS and not call.keywords:
         return _WITHOUT_KEYWORDS[function](code, function, call)
+    if getattr(function, "__code__", None) is _REPLACE_IN_TUPLE:
+        return _replace_in_tuple(code, call)
     if type(function) is NewType:
         return unite(call.arguments)
     if isinstance(function, type) and not code.heap.stored.is_library(function.__module__):
@@ -170,6 +175,15 @@ def _pair_up(code: Expressions, function: Any, call: Call) -> Value:
     return heap.collect(call.node, Iterator, rows)
 
 
+def _map(code: Expressions, _: Any, call: Call) -> Value:
+    """Only over an iterable that has no order of a dict. It is analysed like a generator expression."""
+    heap, iterable = code.heap, unite(call.arguments[1:])
+    if len(call.arguments) != 2 or heap.find_orders(iterable) or not isinstance(call.node, ast.Call):
+        raise UnknownUseError
+    results = code.call(call.arguments[0], Call(call.node.args[0], [heap.iterate(iterable)]))
+    return heap.collect(call.node, Iterator, results)
+
+
 def _take_first(code: Expressions, _: Any, call: Call) -> Value:
     code.heap.observe(iterator := unite(call.arguments[:1]))
     return code.heap.iterate(iterator) | unite(call.arguments[1:]) | code.heap.fail()
@@ -237,6 +251,17 @@ def _replace(code: Expressions, _: Any, call: Call) -> Value:
     return results
 
 
+def _replace_in_tuple(code: Expressions, call: Call) -> Value:
+    results = NOTHING
+    for record in unite(call.arguments):
+        names = enumerate(getattr(record.cls, "_fields", ()))
+        kept = {name: code.heap.read(record, position) for position, name in names}
+        if not call.keywords.keys() <= kept.keys():
+            raise UnknownUseError
+        results |= _construct(code, record.cls, Call(call.node, [], kept | call.keywords))
+    return results
+
+
 # -- the notation
 
 
@@ -297,6 +322,7 @@ _WITHOUT_KEYWORDS: Final[dict[Any, _Rule]] = {
     **dict.fromkeys((require, choose), _guard),
     **dict.fromkeys((Node.send, Node.reply, Node.broadcast), _send),
     sum: _sum,
+    map: _map,
     next: _take_first,
     dict.fromkeys: _build_from_keys,
     before: _evaluate_before,

@@ -34,6 +34,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     only,
     unite,
 )
+from dscheck.checker.rules.filters.operands import UNKNOWN
 from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -113,7 +114,7 @@ class Interpreter(Expressions):
                 is_required = self._depth == 1 and node in self._required and self._is_one(node.func, all)
                 loop.exits.add(Exit.FAILURE if is_required else Exit.BREAK)
             return BOOL
-        call = Call(node)
+        call = Call(node, constants=list(map(self.constants.evaluate, node.args)))
         for argument in node.args:
             if isinstance(argument, ast.Starred) and self._is_union(function):
                 call.arguments.append(heap.iterate(self.evaluate(argument.value)))
@@ -154,7 +155,7 @@ class Interpreter(Expressions):
             receivers = self.heap.get(function, Part.SOURCE)
             if isinstance(code, str):
                 return unite(call_method(self, one, code, call) for one in receivers)
-            call = Call(call.node, [receivers, *call.arguments], call.keywords)
+            call = Call(call.node, [receivers, *call.arguments], call.keywords, [UNKNOWN, *call.constants])
         elif function.cls is not Code:
             return self.heap.fail()
         if type(code) is FunctionType and not self.heap.stored.is_library(
@@ -177,14 +178,22 @@ class Interpreter(Expressions):
             if name not in positional[: len(call.arguments)]
         }
         return self._enter(
-            definition, function, None, Call(call.node, call.arguments, keywords | call.keywords)
+            definition,
+            function,
+            None,
+            Call(call.node, call.arguments, keywords | call.keywords, call.constants),
         )
 
     def _enter(self, definition: Function, function: FunctionType, outer: Scope | None, call: Call) -> Value:
         parameters = list_parameters(definition)
-        given = dict(zip(parameters, call.arguments, strict=False)) | call.keywords
-        is_variadic = definition.args.vararg or definition.args.kwarg
-        if is_variadic or given.keys() != set(parameters) or self._depth == _MAX_DEPTH:
+        positional = parameters[: len(definition.args.posonlyargs) + len(definition.args.args)]
+        given = dict(zip(positional, call.arguments, strict=False)) | call.keywords
+        constants = dict(zip(positional, call.constants, strict=False))
+        if rest := definition.args.vararg:
+            given[rest.arg] = self.heap.create_tuple((call.node, rest), call.arguments[len(positional) :])
+            if len(call.constants) == len(call.arguments):
+                constants[rest.arg] = tuple(call.constants[len(positional) :])
+        if definition.args.kwarg or given.keys() != set(parameters) or self._depth == _MAX_DEPTH:
             raise UnknownUseError
         body = definition.body if isinstance(definition.body, list) else [definition.body]
         frame = self.heap.create((call.node, definition, function, outer and outer.frame), Frame)
@@ -193,6 +202,7 @@ class Interpreter(Expressions):
             for name, value in given.items():
                 self.heap.pass_argument(frame, name, value)
             self.scope.current = given
+            self.scope.constants = {name: constants[name] for name in constants.keys() - _find_bound(*body)}
             if isinstance(definition, ast.Lambda):
                 result = self.evaluate(definition.body)
             else:
@@ -247,7 +257,8 @@ class Interpreter(Expressions):
         match node:
             case ast.If(condition, body, other):
                 self.test(condition)
-                self._branch([partial(self._execute_all, block) for block in (body, other)])
+                blocks = {True: body, False: other}
+                self._branch([partial(self._execute_if, condition, *case) for case in blocks.items()])
             case ast.Match(subject, cases):
                 value = self.evaluate(subject)
                 self._branch(
@@ -266,6 +277,10 @@ class Interpreter(Expressions):
                 self.heap.fail()
             case _:
                 raise UnknownUseError
+
+    def _execute_if(self, condition: ast.expr, outcome: bool, block: list[ast.stmt]) -> None:
+        self.assume(condition, outcome)
+        self._execute_all(block)
 
     def _branch(self, branches: Sequence[Callable[[], None]]) -> None:
         before, ends = self.scope.current, []
@@ -464,6 +479,7 @@ class Interpreter(Expressions):
             self._assign(generator.target, items)
             for condition in generator.ifs:
                 self.test(condition)
+                self.assume(condition, True)
             if inner:
                 self._generate(node, inner, names, result)
             elif isinstance(node, ast.DictComp):

@@ -27,6 +27,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
     DICTS,
     LISTS,
+    NOTHING,
     SETS,
     Code,
     Part,
@@ -34,8 +35,10 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Summary,
     UnknownUseError,
     Value,
+    unite,
 )
 from dscheck.checker.rules.encoding import Encoding
+from dscheck.checker.rules.filters.operands import is_plain
 from dscheck.common.annotations import list_attributes
 
 _IMITATED: Final[dict[type, type]] = {
@@ -63,6 +66,7 @@ class Stored:
         for owner in (self.layout.model, *self.layout.nodes):
             self._owners[type(owner)].append(owner)
         self._unique: dict[int, Summary] = {}
+        self._selections: dict[Hashable, Summary] = {}
         self._list_values = cache(lambda place: list(self._slots[place].cover_values().values()))
         self.list_parts = cache(self._list_parts)
         self.list_members = cache(list_class_members)
@@ -108,7 +112,22 @@ class Stored:
                 entries += [((place.within or place).key, sample) for sample in self._list_samples(place)]
         if isinstance(self.layout.variable(self._owners[cls][0], name), TableVariable):
             return self.summarize([{key: sample} for key, sample in entries], frozenset([label]))
-        return self.summarize([sample for _, sample in entries], frozenset([label]))
+        value = self.summarize([sample for _, sample in entries], frozenset([label]))
+        if all(place.within is not None for place in self._places.get(label, ())):  # each key has a place
+            for keys in unite(self.list_parts(one).get(Part.KEYS, NOTHING) for one in value):
+                is_record = keys.cls not in ATOMS and not issubclass(keys.cls, Node | Code)
+                keys.has_all_samples = is_record and all(map(is_plain, keys.samples))
+        return value
+
+    def select_samples(self, summary: Summary, samples: list[Any]) -> Summary:
+        """Return the summary for some of the samples of one that has all. Equal selections share it."""
+        if len(samples) == len(summary.samples):
+            return summary
+        if (identity := (summary.labels, *map(id, samples))) not in self._selections:
+            selected = self._summarize_instances(summary.cls, samples, summary.labels, summary.depth)
+            selected.has_all_samples = True
+            self._selections[identity] = selected
+        return self._selections[identity]
 
     def _list_samples(self, place: Place) -> Iterator[Any]:
         """Yield the objects at a place; for a member, its set or dict with no other member."""

@@ -52,6 +52,8 @@ class Summary:
     """That of a tuple, if it is known."""
     depth: int = 0
     """The number of objects around its samples."""
+    has_all_samples: bool = False
+    """Whether each of its objects equals a sample, and these are plain values."""
 
     @property
     def is_sequence(self) -> bool:
