@@ -559,22 +559,25 @@ fn observe_recording(
     observation: Observation,
     read_mask: &mut u64,
 ) -> u32 {
-    let (rules, layout) = (snapshot.rules, snapshot.layout);
-    let mut read = |slot: u32| {
-        *read_mask |= 1 << layout.fields[slot as usize].dependency_bit;
-        layout.fields[slot as usize].get(words)
-    };
-    match observation {
-        Observation::Slot(slot) => read(slot),
-        Observation::View(view) => {
-            let view = &rules.views[view as usize];
-            view.results[read(view.slot) as usize]
-        }
-        Observation::Size(_) | Observation::Next { .. } => {
-            *read_mask = u64::MAX; // these depend on many slots, and on those that join later
-            layout.observe(rules, words, observation)
-        }
+    // The usual case is tested alone, since a jump table would be mispredicted more often.
+    if let Observation::Slot(slot) = observation {
+        let field = snapshot.layout.fields[slot as usize];
+        *read_mask |= 1 << field.dependency_bit;
+        return field.get(words);
     }
+    observe_derived(snapshot, words, observation, read_mask)
+}
+
+#[inline(never)]
+fn observe_derived(snapshot: &Snapshot, words: &[u64], observation: Observation, read_mask: &mut u64) -> u32 {
+    let (rules, layout) = (snapshot.rules, snapshot.layout);
+    *read_mask |= match observation {
+        Observation::View(view) => {
+            1 << layout.fields[rules.views[view as usize].slot as usize].dependency_bit
+        }
+        _ => u64::MAX, // a group has many slots, and more may join it
+    };
+    layout.observe(rules, words, observation)
 }
 
 #[inline]

@@ -148,7 +148,8 @@ class EntryBuffer:
             return
         selection = loop.select(collection, is_over_items=is_over_items)
         run.has_chosen_member = True
-        for name in self._apply_changes(run.arrange(collection.sort(run.members(selection)), collection)):
+        stored = run.arrange(run.sort_keys(collection, run.members(selection)), collection)
+        for name in self._apply_changes(stored):
             yield (name, self.find(name)) if is_over_items else name
             has_same_test = loop.select(collection, is_over_items=is_over_items) is selection
             run.needs_all_members |= self._may_have_changed(change_count) or not has_same_test

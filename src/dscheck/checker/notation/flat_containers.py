@@ -1,6 +1,6 @@
 """Built-in containers for the later runs of `setup`, on which these are several times as fast as on proxies.
 
-A list, set, dict or table variable is *flat* if nothing else refers to its container, or to a container or record in
+A list, set, dict or table variable is *flat* if nothing else refers to its container, or to a mutable part of
 that. It then needs no commit: an instance attribute hides its descriptor, and is read when `setup` has
 returned. A run that turns out otherwise raises `NeedsProxies`, and is repeated.
 """
@@ -227,7 +227,7 @@ def _create(place: Place) -> FlatVariable | None:
 
 
 def _are_unshared(items: Iterable[Any]) -> bool:
-    """Return whether these are trees of built-in containers and dataclasses, with no other reference to a node."""
+    """Return whether these are trees of containers and dataclasses, to whose parts nothing else refers."""
     holder: list[Any] = [[]]  # its item shows what the count is without any other reference
     parts = [*holder, *filter(_is_mutable, items)]
     position = 1

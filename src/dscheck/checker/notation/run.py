@@ -369,7 +369,11 @@ class Run(ABC):
 
     def list_keys(self, collection: Collection) -> list[Any]:
         """Return the keys of a dict whose entries have no positions, without reading their values."""
-        return self.arrange(collection.sort(self.members(collection)), collection)
+        return self.arrange(self.sort_keys(collection, self.members(collection)), collection)
+
+    def sort_keys(self, collection: Collection, members: Iterator[Any]) -> list[Any]:
+        """Apply `Collection.sort` to a result of `members`."""
+        return collection.sort(members)
 
     def read_entries(self, collection: Collection) -> dict[Any, Any]:
         """Return the entry of each key of a dict, in any order."""

@@ -206,7 +206,7 @@ class CompiledModel(ABC):
         return footprint
 
     def _fill_gaps(self, tree: int, observe: Observe, state: list[int]) -> Iterator[Footprint]:
-        """Yield the footprints that a tree of `narrowed` lacks in a state. The caller must add each at once."""
+        """Yield the footprints that a tree of `narrowed` lacks in a state. Each must be added at once."""
         while (picks := self.rules.find_gap(tree, state)) is not None:
             footprint = self.run_narrowed(tree, observe, picks)
             if footprint.error is not None:

@@ -2,7 +2,8 @@
 
     a and b, not (a or b)              one for each operand
     guard or (a and b)                 `guard or a`, and `guard or b`
-    all(...), not any(...), for        one for each element, if all states have the same ones; else a narrowed one
+    all(...), not any(...), for        one for each element, if all states have the same ones;
+                                       otherwise one that is narrowed (members/)
     if not a: return False             one for each such statement, after the assignments that it needs
     self.helper(x)                     one for each conjunct of the helper
 

@@ -26,6 +26,7 @@ import ast
 import operator
 from collections.abc import Callable, Hashable, Sequence
 from enum import Enum
+from functools import cached_property
 from typing import Any, Final
 
 from dscheck.checker.notation.nodes import Node
@@ -185,6 +186,7 @@ class Filter:
         """
         return not (is_plain(table_key) and self._condition.rejects(_Item((table_key,)), self._operands))
 
+    @cached_property
     def for_keys(self) -> Filter:
         return _KeyFilter(self._condition, self._operands)
 
@@ -201,7 +203,7 @@ class _KeyFilter(Filter):
         return self.keeps_key(element)
 
     def map_operands(self, function: Callable[[Any], Any]) -> Filter:
-        return super().map_operands(function).for_keys()
+        return super().map_operands(function).for_keys
 
 
 class _Item(tuple[Any, ...]):

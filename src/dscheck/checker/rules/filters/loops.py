@@ -128,7 +128,7 @@ class _FilteredLoop(Loop):
     def select(self, collection: Collection, *, is_over_items: bool) -> Collection:
         if (current := self._update_filter()) is None:
             return collection
-        return self._loops.slots.select(collection, current.for_keys() if is_over_items else current)
+        return self._loops.slots.select(collection, current.for_keys if is_over_items else current)
 
     def _finite_members(self, collection: Collection, universe: tuple[Any, ...]) -> Iterator[Any]:
         current = self._update_filter()

@@ -61,7 +61,7 @@ def narrow(container: Any, method: str = "") -> Any:
 
 
 def _list_collections(run: TrackedRun, container: Any) -> list[Collection]:
-    """Return those whose members a container has; none unless it is a proxy that takes them from the state."""
+    """Return those whose members a container has; none unless it takes them from the state."""
     if type(container) is InFlight:
         return list(filter(None, map(run.find_collection, container._filters)))
     if type(container) is TrackedSet and container.builtin is None:
@@ -86,7 +86,7 @@ def reject_iterators(*values: object) -> None:
 
 
 class Sorter:
-    """Takes the place of one call of `sorted`. It notes if that could raise, given several members at once."""
+    """Takes the place of one call of `sorted`. It notes if that could raise for several members."""
 
     def __init__(self) -> None:
         self._sort_keys: dict[Hashable, Any] = {}

@@ -23,16 +23,13 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
 
 _MAX_TRIAL_RUNS: Final = 4
-_UNCHANGED: Final = (
-    *(ast.Try, ast.TryStar, ast.With),  # they might catch an exception that only another member causes
-    *(
-        ast.FunctionDef,
-        ast.AsyncFunctionDef,
-        ast.ClassDef,
-        ast.Lambda,
-    ),  # these and the next have other locals
+_HANDLERS: Final = (ast.Try, ast.TryStar, ast.With)
+"""These stay as they are, since they might catch an exception that only another member causes."""
+_SCOPES: Final = (
+    *(ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda),
     *(ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp),
 )
+"""So do these, which have other locals."""
 
 
 class ActionNarrower:
@@ -42,7 +39,7 @@ class ActionNarrower:
         self._variants = Variants(self._rewrite)
 
     def try_narrowing(self, trees: Sequence[int], tried: int, state: State) -> bool:
-        """Add the trees of an action to `narrowed`, if one of them then makes a member choice in this state."""
+        """Add the trees of an action to `narrowed`, if one of them then chooses a member in this state."""
         system, instance = self._system, self._system.instances[tried]
         if Definition.find(instance.source) is None:
             return False
@@ -91,7 +88,7 @@ class ActionNarrower:
         def convert(node: ast.AST) -> ast.AST:
             if isinstance(node, ast.expr) and node in options and self._purity.is_pure_part(node, definition):
                 return self._narrow_options(node, definition)
-            if isinstance(node, _UNCHANGED):
+            if isinstance(node, _HANDLERS + _SCOPES):
                 return node
             node = map_children(node, convert)
             return (
@@ -133,7 +130,7 @@ def _list_options(definition: Definition) -> set[ast.expr]:
 
 
 def _find_assigned_options(statements: list[Any], definition: Definition) -> ast.expr | None:
-    """Match `found = [...]`, perhaps `require(found)`, and `m = choose(found)`, with no other use of `found`."""
+    """Match `found = [...]`, perhaps `require(found)`, and `m = choose(found)`, if that is all its uses."""
     match statements:
         case [
             ast.Assign([ast.Name() as target], ast.ListComp() | ast.SetComp() as value),

@@ -141,6 +141,10 @@ class SlotRun(Run):
             places = self.layout.list_universe_places(collection)
             yield from (element for element, place in places if self.read(place))
 
+    def sort_keys(self, collection: Collection, members: Iterator[Any]) -> list[Any]:
+        is_sorted = collection.universe is None and not collection.declared_keys
+        return list(members) if is_sorted else collection.sort(members)
+
     def member_places(self, collection: Collection) -> list[Place]:
         places = self._observe_members(collection)
         return _apply_changes(places, self.list_changes(collection))

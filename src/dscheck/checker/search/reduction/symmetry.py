@@ -74,7 +74,7 @@ _MAX_COMPARISONS: Final = 400_000
 AUTO_THRESHOLD_STATES: Final = 200_000
 """With `symmetry="auto"`, the search restarts with reduction after this many states. Most end earlier."""
 _NEAR_END_FACTOR: Final = 3
-"""A search that is forecast to grow by less than this gains little, so it allows that much fewer direct runs."""
+"""A search that is forecast to grow by less than this gains little, so it allows fewer direct runs."""
 MIN_RESUMED_STATES: Final = 1_000
 """A smaller search is not worth keeping while the reduction is tried."""
 

@@ -2,7 +2,7 @@
 
     any(m.kind == "vote" and m.entry.term > 1 for m in self.bag)
 
-If other messages have no entry, `m.entry.term` might raise, and then the order would decide whether `any` gets
+If other messages have no entry, `m.entry.term` might raise, and the order would decide whether `any` gets
 that far. But all stored keys are known, so the first operand is evaluated on each, as a loop filter would be.
 """
 
