@@ -144,8 +144,9 @@ def copy_start(unstarted: object, frame: FrameType) -> Copyable:
     """Return the function and the arguments of a real generator or coroutine, which has this frame."""
     code, values = frame.f_code, frame.f_locals
     function = next(one for one in gc.get_referents(unstarted) if getattr(one, "__code__", None) is code)
-    names = inspect.getargs(code)
-    arguments = [values[name] for name in (*names.args, names.varargs, names.varkw) if name]
+    variadic_count = (code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS)).bit_count()
+    names = code.co_varnames[: code.co_argcount + code.co_kwonlyargcount + variadic_count]
+    arguments = [values[name] for name in names]
     return find_reference(function, type(arguments[0] if arguments else None)), (0, *arguments)
 
 

@@ -37,6 +37,8 @@ _MAX_IGNORED_SIZE: Final = 10
 _MAX_EARLY_STATES: Final = 2_000
 _MAX_SAMPLE_SIZE: Final = 500
 """At most this many values of a variable, or members of a set, are measured."""
+_MAX_SAMPLED_GRAPHS: Final = 32
+"""The same for values with objects, such as those of coroutines, which take a hundred times as long."""
 _GRACE_SECONDS: Final = 1.0
 """How long it may go on after the time limit, which is often what has stopped the search."""
 
@@ -142,9 +144,11 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int], bu
     # true value, which means that it is present.
     key_size = _measure(place.key) if place.within or isinstance(place.key, Message) else 0
 
+    sample_size = _MAX_SAMPLED_GRAPHS if _has_objects(slot.values[-1]) else _MAX_SAMPLE_SIZE
+
     def find_largest(values: Sequence[Any]) -> int:
         largest = 0
-        for value in _sample(values):
+        for value in _sample(values, sample_size):
             if budget.is_expired:
                 raise TimeoutError
             largest = max(largest, _measure(value), key_size if value else 0)
@@ -154,8 +158,12 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int], bu
     return _Sizes(find_largest(values[:1]), find_largest(values[: last_early + 1]), find_largest(values))
 
 
+def _has_objects(value: Any) -> bool:
+    return type(value) is Packed and value.has_objects
+
+
 def _measure(value: Any) -> int:
-    if type(value) is Packed and value.has_objects:
+    if _has_objects(value):
         return _measure_objects(value.thaw())
     if isinstance(value, Message) and value._packed is not None and value._packed.has_objects:
         return _measure_objects(value)
@@ -186,7 +194,7 @@ def _measure_objects(root: object) -> int:
     return max(sizes)
 
 
-def _sample(items: Sequence[T]) -> Sequence[T]:
+def _sample(items: Sequence[T], size: int = _MAX_SAMPLE_SIZE) -> Sequence[T]:
     """Return evenly spaced items, including the last."""
-    stride = len(items) // _MAX_SAMPLE_SIZE + 1
+    stride = len(items) // size + 1
     return items[::-stride]
