@@ -345,7 +345,7 @@ class Group:
         self._next: dict[int, Observation] = {}
         self.size = Observation(
             rules.observe_size(self.number),
-            lambda state: sum(1 for slot in self.slots if number_at(state, slot)),
+            lambda state: len(self.list_positions(state)),
             self,
         )
 
@@ -365,10 +365,17 @@ class Group:
             self._next[after] = Observation(number, partial(self._find_member, after), self, after)
         return self._next[after]
 
+    def list_positions(self, state: State) -> list[int]:
+        """Return the position of each member, from 1."""
+        try:
+            return list(compress(count(1), map(state.__getitem__, self.slots)))
+        except IndexError:  # the state is older than a slot
+            return self.list_positions(pad_state(state, max(self.slots) + 1))
+
     def _find_member(self, after: int, state: State) -> int:
         try:
             return next(compress(count(after + 1), map(state.__getitem__, self.slots[after:])), 0)
-        except IndexError:  # the state is older than a slot
+        except IndexError:
             return self._find_member(after, pad_state(state, max(self.slots) + 1))
 
     def observations(self) -> set[int]:

@@ -175,9 +175,11 @@ class Slots:
             self._groups[collection] = Group(self._rules)
         return self._groups[collection]
 
-    def list_places(self, collection: Collection) -> Sequence[Place]:
-        """Return the places of a collection that have slots, without creating its group."""
-        return self._groups[collection].places if collection in self._groups else ()
+    def list_members(self, collection: Collection, state: State) -> list[Place]:
+        """Return the places of the members in a state, without creating the group of the collection."""
+        if (group := self._groups.get(collection)) is None:
+            return []
+        return [group.places[position - 1] for position in group.list_positions(state)]
 
     def operator(self, place: Place, name: Hashable, function: Function) -> int:
         """Return the engine's number of a blind update. Equal names at one place must be equal functions."""

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Sequence
-from itertools import islice, starmap
+from functools import cache
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed
@@ -72,7 +73,11 @@ class IdentityAudit:
             )
 
         kept = [*system.list_runs_along(counterexample), *self._samples, *self._direct.list_sampled_runs()]
-        for tree, state, _, _ in Repeater(system, budget).select(starmap(Subject, kept)):
+        may_compare = cache(system.surroundings.may_compare_records)
+        subjects = (
+            Subject(tree, state) for tree, state in kept if may_compare(system.instances[tree].source)
+        )
+        for tree, state, _, _ in Repeater(system, budget).select(subjects):
             for picks in self._list_picks(tree, state):
                 reads = (_read_fresh, read_shared, _read_stored)
                 runs = (ObjectRun(system, state, read, picks) for read in reads)

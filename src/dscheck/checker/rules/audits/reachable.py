@@ -26,7 +26,7 @@ from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
 from inspect import unwrap
 from types import CodeType, FunctionType, ModuleType
-from typing import Any
+from typing import Any, cast
 
 from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
 from dscheck.checker.notation.closures import list_captured
@@ -93,9 +93,16 @@ class Reachable:
         """Return whether a function names a part of the state, itself or through other functions."""
         return not self._state_names.isdisjoint(self._code.calls.reach(used_names(code)))
 
-    def may_compare_records(self) -> bool:
-        """As `may_compare_identity`, but it reads the source, to leave out nodes and None."""
-        return self._may_compare_indirectly or any(map(self._compares_records, self._comparing))
+    def may_compare_records(self, method: object = None) -> bool:
+        """As `may_compare_identity`, but it reads the source, to leave out nodes and None.
+
+        If `method` is one of the model's functions, only what that may call counts.
+        """
+        comparing = self._comparing
+        if comparing and method in self._code.functions:
+            called = self._code.list_called(cast(FunctionType, method))
+            comparing = [function for function in comparing if function in called]
+        return self._may_compare_indirectly or any(map(self._compares_records, comparing))
 
     def _compares_records(self, function: FunctionType) -> bool:
         if function.__code__.co_qualname.startswith(_DATACLASS_METHODS):

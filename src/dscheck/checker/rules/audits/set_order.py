@@ -19,6 +19,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from functools import lru_cache
 from itertools import chain, pairwise, starmap
 from math import inf
 from random import Random
@@ -60,6 +61,7 @@ _FOR_LARGE_SEARCH: Final = Effort(30, 150), 500
 _BY_MODE: Final = {"strict": (Effort(50_000, 50_000), 500_000), "all": (Effort(inf, inf), maxsize)}
 """These are *thorough*."""
 _MAX_SEARCHED_AGAIN: Final = 5_000_000
+_CACHED_STATES: Final = 500
 
 
 class SearchReport(Protocol):
@@ -443,6 +445,7 @@ class _States:
     def __init__(self, stored: StoredSearch | None, size: int, *, is_reduced: bool) -> None:
         """With `is_reduced`, a stored state stands for others, so it may not be the real result of a step."""
         self._stored = stored
+        self._load = lru_cache(_CACHED_STATES)(Search.state)  # all methods get the same states
         self.count = 0 if stored is None else min(stored.size, size)
         self.are_all = stored is not None and stored.size <= size
         self.has_successors = stored is not None and stored.has_successors and not is_reduced
@@ -454,7 +457,7 @@ class _States:
                 yield search, index
 
     def list_states(self) -> Iterator[State]:
-        return (search.state(index) for search, index in self._sample())
+        return starmap(self._load, self._sample())
 
     def list_transitions(self) -> Iterator[tuple[State, State]]:
         """Yield the steps from these states or, where the engine does not know them, the step to each."""

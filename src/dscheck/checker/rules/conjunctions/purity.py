@@ -130,14 +130,15 @@ class Purity:
         return all(self._allows_all(ast.Module(block, []), names) for block, names in blocks)
 
     def _allows_all(self, root: ast.AST, scope: dict[str, object]) -> bool:
+        nodes = list(ast.walk(root))
+        called = {one for node in nodes if isinstance(node, ast.Call) for one in _list_called(node, scope)}
         return all(
-            self._allows(node, parent, scope)
-            for parent in ast.walk(root)
+            self._allows(node, parent, scope, is_called=node in called)
+            for parent in nodes
             for node in ast.iter_child_nodes(parent)
         )
 
-    def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object]) -> bool:
-        is_called = isinstance(parent, ast.Call) and parent.func is node
+    def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object], *, is_called: bool) -> bool:
         match node:
             case ast.stmt():
                 return isinstance(node, _STATEMENTS)
@@ -211,6 +212,17 @@ def _unwrap_member(member: Any) -> object:
     if isinstance(member, cached_property):
         return member.func
     return member.__func__ if isinstance(member, staticmethod | classmethod) else member
+
+
+def _list_called(call: ast.Call, scope: dict[str, object]) -> list[ast.expr]:
+    """Return the callee, and the arguments that it calls if it is a built-in function."""
+    callee = scope.get(call.func.id) if isinstance(call.func, ast.Name) else None
+    passed: list[ast.expr] = []
+    if callee is map or callee is filter:
+        passed = call.args[:1]
+    elif callee is sorted or callee is min or callee is max:
+        passed = [keyword.value for keyword in call.keywords if keyword.arg in ("key", None)]
+    return [call.func, *(node for node in passed if not isinstance(node, ast.Constant))]
 
 
 def _takes_generator(call: ast.Call) -> bool:

@@ -8,6 +8,8 @@ from types import FrameType
 from typing import Any
 
 from dscheck.checker.notation.bytecode import is_starting_loop
+from dscheck.checker.notation.code_index.contents import is_code, walk_contents
+from dscheck.checker.notation.codec import Proxy
 from dscheck.checker.notation.dicts import TrackedDict, open_buffer
 from dscheck.checker.notation.messages import unseal
 from dscheck.checker.notation.network import InFlight
@@ -81,8 +83,13 @@ def narrow_difference(container: Any, other: Any) -> Any:
 def reject_iterators(*values: object) -> None:
     """Check the locals of narrowed code: an iterator would give each member what the others have left."""
     run = current_run()
-    if isinstance(run, TrackedRun) and any(isinstance(value, Iterator) for value in values):
+    parts = walk_contents(values, _may_hold_iterator)
+    if isinstance(run, TrackedRun) and any(isinstance(part, Iterator) for part in parts):
         run.needs_all_members = True
+
+
+def _may_hold_iterator(value: object) -> bool:
+    return not (issubclass(type(value), Proxy) or is_code(value) or is_value(value))
 
 
 class Sorter:

@@ -56,7 +56,7 @@ class DecodedRun(TrackedRun):
         return len(self.member_places(collection))
 
     def _observe_members(self, collection: Collection) -> list[Place]:
-        return [place for place in self._slots.list_places(collection) if self._read_original(place)]
+        return self._slots.list_members(collection, self._state)
 
     def choose(self, options: Sequence[Any]) -> Any:
         if not options:
