@@ -31,6 +31,8 @@ _MAX_NESTING: Final = 60
 _NOT_PLAIN: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _UNTRANSLATED: Final = (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)
 """They change the meaning of a whole function."""
+_CONSUMERS: Final = (all, any, sum, min, max, sorted, list, tuple, set, frozenset)
+"""They keep no reference to their only argument."""
 _COMPREHENSIONS: Final = {
     ast.ListComp: "ListOf",
     ast.SetComp: "SetOf",
@@ -302,13 +304,15 @@ class _Lowering:
         last = Node(_name_operator(node.ops[-1]), [left, self._lower(node.comparators[-1])])
         return Node("And", [*comparisons, last]) if comparisons else last
 
-    def _lower_comprehension(self, node: Comprehension) -> Node:
+    def _lower_comprehension(self, node: Comprehension, *, is_consumed: bool = False) -> Node:
+        """With `is_consumed`, a generator is used up before any variable that it reads can be assigned."""
         enclosing, clauses = self._scope, node.generators
         if any(clause.is_async for clause in clauses) or isinstance(getattr(node, "elt", None), ast.Starred):
             raise NotCompiled("this kind of comprehension is not compiled")
         first = self._lower(clauses[0].iter)
         names = list_bound_names(clause.target for clause in clauses)
-        self._scope = Scope(enclosing, names, enclosing.frame, is_lazy=isinstance(node, ast.GeneratorExp))
+        is_lazy = isinstance(node, ast.GeneratorExp) and not is_consumed
+        self._scope = Scope(enclosing, names, enclosing.frame, is_lazy=is_lazy)
         try:
             headers = []
             for clause in clauses:
@@ -355,10 +359,13 @@ class _Lowering:
             dropped = node.args[:1]
         elif any(known is one for one in (min, max, sorted)):
             dropped = [one.value for one in node.keywords if one.arg == "key"]
+        is_consumer = len(node.args) == 1 and any(known is one for one in _CONSUMERS)
 
         def lower(argument: ast.expr) -> Node:
             if argument in dropped and isinstance(argument, ast.Lambda):
                 return self._lower_closure(argument, is_dropped=True)
+            if is_consumer and argument is node.args[0] and isinstance(argument, ast.GeneratorExp):
+                return self._lower_comprehension(argument, is_consumed=True)
             return self._lower(argument)
 
         arguments = [lower(argument) for argument in node.args]

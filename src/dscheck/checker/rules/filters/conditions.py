@@ -27,6 +27,7 @@ import operator
 from collections.abc import Callable, Hashable, Sequence
 from enum import Enum
 from functools import cached_property
+from types import UnionType
 from typing import Any, Final
 
 from dscheck.checker.notation.nodes import Node
@@ -147,6 +148,8 @@ class Condition:
             case ast.BinOp(op=op) if type(op) in _ARITHMETIC:
                 compute = _ARITHMETIC[type(op)]
                 return self._apply(lambda a, b: compute(_number(a), _number(b)), node.left, node.right)
+            case ast.BinOp(op=ast.BitOr()):
+                return self._apply(lambda a, b: _class(a) | _class(b), node.left, node.right)
             case ast.Compare():
                 return self._compile_comparison(node)
             case ast.Call(func=ast.Name(id=name), keywords=[]) if name in _CALLS and name not in self._names:
@@ -244,7 +247,7 @@ def _descend(element: Any, path: Sequence[int]) -> Any:
     return element
 
 
-# The next six functions give up unless their argument is safe to use in the way that their name says.
+# The next seven functions give up unless their argument is safe to use in the way that their name says.
 
 
 def _known(value: Any) -> Any:
@@ -265,6 +268,10 @@ def _container(value: Any) -> Any:
 
 def _number(value: Any) -> Any:
     return value if type(value) in (int, bool, float) else _give_up()
+
+
+def _class(value: Any) -> Any:
+    return value if type(value) in (type, UnionType) else _give_up()
 
 
 def _ordered(value: Any) -> Any:

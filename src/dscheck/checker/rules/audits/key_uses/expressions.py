@@ -17,7 +17,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.variables import Variable
-from dscheck.checker.rules.audits.key_uses.guards import Constants, list_implied, restrict
+from dscheck.checker.rules.audits.key_uses.guards import Constants, list_implied, restrict, restrict_classes
 from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
@@ -37,6 +37,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     UnknownUseError,
     Value,
     are_all,
+    are_classes,
     only,
     unite,
 )
@@ -122,6 +123,22 @@ class Expressions(ABC):
             names = {node.id for node in ast.walk(implied) if isinstance(node, ast.Name)}
             for name in sorted(names & current.keys()):
                 current[name] = restrict(current[name], name, implied, self.constants, self.heap.stored)
+            match implied:
+                case ast.Call(ast.Name("isinstance"), [ast.Name(name), wanted], []) if name in current:
+                    if self.constants.is_builtin("isinstance") and (classes := self._list_classes(wanted)):
+                        current[name] = restrict_classes(current[name], classes)
+
+    def _list_classes(self, node: ast.expr) -> Value:
+        """Return what the second argument of `isinstance` may name; nothing if it has another form."""
+        match node:
+            case ast.Name(name):
+                return self.load(name)
+            case ast.Tuple(parts):
+                values = list(map(self._list_classes, parts))
+                return unite(values) if all(values) else NOTHING
+            case ast.BinOp(left, ast.BitOr(), right):
+                return self._list_classes(ast.Tuple([left, right], ast.Load()))
+        return NOTHING
 
     @property
     def constants(self) -> Constants:
@@ -392,6 +409,8 @@ class Expressions(ABC):
             if isinstance(operator, ast.BitAnd | ast.BitOr | ast.BitXor):
                 return both
             return INT if both <= INTEGERS and not isinstance(operator, ast.Div | ast.Pow) else NUMBERS
+        if isinstance(operator, ast.BitOr) and are_classes(both):
+            return both  # a union of classes
         if are_all(both, *_SET_LIKE):
             items = heap.iterate(both)
             classes = {frozenset if one.cls is frozenset else set for one in left}

@@ -11,12 +11,11 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Callable, Iterator
-from dataclasses import is_dataclass
 from enum import EnumType
 from typing import Any
 
 from dscheck.checker.rules.audits.key_uses.stored import Stored
-from dscheck.checker.rules.audits.key_uses.summaries import Summary, Value
+from dscheck.checker.rules.audits.key_uses.summaries import Value, are_classes, is_record
 from dscheck.checker.rules.filters.conditions import Condition
 from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, compile_operand, is_plain
 
@@ -73,18 +72,15 @@ def restrict(value: Value, name: str, test: ast.expr, constants: Constants, stor
     kept = set()
     for summary in value:
         if not summary.has_all_samples:
-            if not _has_other_class(summary, name, test, constants):
-                kept.add(summary)
+            kept.add(summary)
         elif samples := [one for one in summary.samples if not condition.rejects(one, operands)]:
             kept.add(stored.select_samples(summary, samples))
     return frozenset(kept)
 
 
-def _has_other_class(summary: Summary, name: str, test: ast.expr, constants: Constants) -> bool:
-    """Return whether the test is an `isinstance` that a record fails, such as one that the method sends."""
-    match test:
-        case ast.Call(ast.Name("isinstance"), [ast.Name(subject), wanted], []) if subject == name:
-            cls = constants.evaluate(wanted) if constants.is_builtin("isinstance") else UNKNOWN
-            is_record = is_dataclass(summary.cls) or hasattr(summary.cls, "_fields")
-            return is_record and type(cls) is type and not issubclass(summary.cls, cls)
-    return False
+def restrict_classes(value: Value, wanted: Value) -> Value:
+    """Return the value of a local after `isinstance` has been true. `wanted` has the possible classes."""
+    if not are_classes(wanted):
+        return value
+    classes = tuple(one.constant for one in wanted)
+    return frozenset(one for one in value if not is_record(one.cls) or issubclass(one.cls, classes))

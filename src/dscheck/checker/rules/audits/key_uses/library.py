@@ -35,6 +35,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     UnknownUseError,
     Value,
     are_all,
+    is_record,
     only,
     unite,
 )
@@ -74,6 +75,14 @@ def _convert(code: Expressions, function: Any, call: Call) -> Value:
     if function is abs:
         return INT if given <= INTEGERS else NUMBERS
     return STR if function is repr else ATOMS[function]
+
+
+def _find_class(code: Expressions, _: Any, call: Call) -> Value:
+    """Only for records and nodes. The summary of another object may stand for a subclass or a proxy."""
+    classes = {one.cls for one in unite(call.arguments)}
+    if len(call.arguments) != 1 or not all(is_record(cls) or issubclass(cls, Node) for cls in classes):
+        raise UnknownUseError
+    return code.heap.stored.summarize(classes)
 
 
 def _sum(code: Expressions, _: Any, call: Call) -> Value:
@@ -321,6 +330,7 @@ _WITHOUT_KEYWORDS: Final[dict[Any, _Rule]] = {
     **dict.fromkeys((copy, deepcopy), _copy),
     **dict.fromkeys((require, choose), _guard),
     **dict.fromkeys((Node.send, Node.reply, Node.broadcast), _send),
+    type: _find_class,
     sum: _sum,
     map: _map,
     next: _take_first,

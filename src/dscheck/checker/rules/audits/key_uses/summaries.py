@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable, ItemsView, Iterable, KeysView, Sequence, ValuesView
-from dataclasses import dataclass
+from dataclasses import dataclass, is_dataclass
 from enum import Enum, auto
 from types import NoneType
 from typing import Any, Final
@@ -85,6 +85,15 @@ def only(summary: Summary) -> Value:
 
 def unite(values: Iterable[Value]) -> Value:
     return NOTHING.union(*values)
+
+
+def is_record(cls: type) -> bool:
+    return is_dataclass(cls) or hasattr(cls, "_fields")
+
+
+def are_classes(value: Value) -> bool:
+    """A metaclass could change what `isinstance` and `|` do."""
+    return all(summary.cls is Code and type(summary.constant) is type for summary in value)
 
 
 def are_all(value: Value, *classes: type) -> bool:
