@@ -126,6 +126,35 @@ def test_an_iterator_in_a_local_is_shared_by_the_members():
     assert (result.states, result.transitions, list_member_methods(result)) == (4, 3, set())
 
 
+def test_an_iterator_in_a_container_is_shared_by_the_members():
+    class Numbering(Jobs):
+        @action
+        def finish(self):
+            cursors = [iter([2, 1, 0])]
+            self.queued.remove(choose([job for job in self.queued if job in cursors[0]]))
+
+    result = explore(Numbering(), **TRACKED)
+    assert (result.states, result.transitions) == (4, 3)
+
+
+def test_a_sort_key_with_an_effect_sees_all_members():
+    class Ranking(Jobs):
+        @action
+        def finish(self):
+            ranked = set()
+
+            def rank(job):
+                ranked.add(job)
+                return -job
+
+            job = choose(sorted(self.queued, key=rank))
+            require(ranked == self.queued)
+            self.queued.remove(job)
+
+    result = explore(Ranking(), **TRACKED)
+    assert (result.states, result.transitions) == (8, 12)
+
+
 def test_members_that_cannot_be_sorted_together_raise():
     class Mixed(Jobs):
         @action
