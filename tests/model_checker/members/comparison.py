@@ -109,7 +109,7 @@ class Comparison:
         self.seed, self.program = seed, generate(seed)
         self.member_methods: set[str] = set()
         """The methods that have chosen members in any mode."""
-        self._oracle_results: dict[Hashable, OracleResult] = {}
+        self._oracle_results: dict[Hashable, tuple[OracleResult, set[Verdict]]] = {}
         self._plain_summaries: dict[Hashable, dict[str, Any]] = {}
 
     def check(self, mode: str) -> None:
@@ -119,8 +119,8 @@ class Comparison:
         auditing = nullcontext() if mode == "audits" else patch.object(DictOrderAudit, "run")
         with load_model(source) as cls, auditing:
             if (key := (source, options["deadlock"])) not in self._oracle_results:
-                self._oracle_results[key] = search(cls(), states=_MAX_STATES, deadlock=options["deadlock"])
-            expected = self._oracle_results[key]
+                self._oracle_results[key] = run_oracle(cls(), deadlock=options["deadlock"])
+            expected, liveness = self._oracle_results[key]
             if mode == "walks":
                 check_walks(cls, expected, self._explore(cls, mode, options))
                 return
@@ -137,7 +137,7 @@ class Comparison:
                     self._plain_summaries[key] = summarize(explore(cls(), **options | _PLAIN_OPTIONS))
             summary, plain = summarize(result), self._plain_summaries[key]
             assert summary == plain, f"with member choices: {summary}; without: {plain}"
-            check_with_oracle(cls, expected, result)
+            check_with_oracle(cls, expected, liveness, result)
 
     def _explore(self, cls: type[Model], mode: str, options: dict[str, Any], states: int = 0) -> Result:
         with narrowing_at((0, 40, 150)[self.seed % 3]), TemporaryDirectory() as folder:
@@ -155,14 +155,23 @@ class Comparison:
             return explore(cls(), checkpoint=folder, **options) if is_stopped else first
 
 
-def check_with_oracle(cls: type[Model], expected: OracleResult, result: Result) -> None:
+def run_oracle(model: Model, *, deadlock: bool) -> tuple[OracleResult, set[Verdict]]:
+    """Return its result, and the verdicts on liveness if it has found all states."""
+    expected = search(model, states=_MAX_STATES, deadlock=deadlock)
+    is_complete = not (expected.findings or expected.frontier)
+    return expected, liveness_verdicts(model, None, expected) if is_complete else set()
+
+
+def check_with_oracle(
+    cls: type[Model], expected: OracleResult, liveness: set[Verdict], result: Result
+) -> None:
     for violation in result.violations or [result]:
         if violation.trace is not None:
             check_trace(cls(), violation)  # this also compares the exception with Python's
     if expected.findings:
         check_finding(expected, result)
     elif not expected.frontier:
-        check_coverage(expected, result, liveness_verdicts(cls(), None, expected), is_monitored=False)
+        check_coverage(expected, result, liveness, is_monitored=False)
     elif result.finding is None:
         assert (list(result.levels), result.transitions) == (expected.levels, expected.transitions)
 
