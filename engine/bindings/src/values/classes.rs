@@ -463,7 +463,12 @@ impl Class {
             Kind::List => {
                 object.cast::<PyList>()?.set_slice(0, usize::MAX, PyList::new(py, children)?.as_any())
             }
-            Kind::Set => sorted_set::refill(object.cast()?, children),
+            Kind::Set => {
+                // The order of `a - b` is that of the hash table, so it must not depend on former members.
+                let set = object.cast::<PySet>()?;
+                set.clear();
+                children.iter().try_for_each(|member| set.add(member))
+            }
             Kind::Deque => {
                 let arguments = (PyTuple::new(py, &children[1..])?, &children[0]);
                 object.call_method1(intern!(py, "__init__"), arguments).map(drop)

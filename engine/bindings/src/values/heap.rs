@@ -14,6 +14,7 @@ use super::classes::{Class, Kind};
 use super::encoder::{Encoder, Observer};
 use super::packed::{Packed, Recorder};
 use super::sharing::{Mark, Sharing, Site, Step};
+use super::sorted_set;
 
 pub struct Snapshot {
     pub object: Py<PyAny>,
@@ -21,6 +22,8 @@ pub struct Snapshot {
     /// `None` for a container that does not come from the state.
     pub site: Option<Site>,
     children: Range<usize>,
+    /// The same in the order that restores it. For a set, that is the order of insertion, if it is known.
+    inserted: Range<usize>,
     /// The result of the last comparison.
     pub is_changed: bool,
 }
@@ -93,11 +96,18 @@ impl Snapshots {
         site: Option<Site>,
         stack: &mut Vec<Bound<'py, PyAny>>,
     ) -> PyResult<()> {
-        let (first, start) = (stack.len(), self.children.len());
+        let first = stack.len();
         class.list_children(object, stack)?;
-        self.children.extend(stack.drain(first..).map(Bound::unbind));
-        let (object, children) = (object.clone().unbind(), start..self.children.len());
-        self.all.push(Snapshot { object, class, site, children, is_changed: false });
+        let (object, children) =
+            (object.clone().unbind(), self.append(stack.drain(first..).map(Bound::unbind)));
+        self.all.push(Snapshot {
+            object,
+            class,
+            site,
+            inserted: children.clone(),
+            children,
+            is_changed: false,
+        });
         Ok(())
     }
 
@@ -109,24 +119,41 @@ impl Snapshots {
         site: Site,
         children: &[Bound<'py, PyAny>],
     ) -> PyResult<()> {
-        if ![Kind::List, Kind::Dict, Kind::Record].into_iter().any(|kind| class.is_plain(kind)) {
+        if ![Kind::List, Kind::Dict, Kind::Record, Kind::Set].into_iter().any(|kind| class.is_plain(kind)) {
             return self.add(object, class, Some(site), &mut Vec::with_capacity(children.len()));
         }
-        let start = self.children.len();
-        self.children.extend(children.iter().map(|child| child.clone().unbind()));
-        let (object, children) = (object.clone().unbind(), start..self.children.len());
-        self.all.push(Snapshot { object, class, site: Some(site), children, is_changed: false });
+        let inserted = self.append(children.iter().map(|child| child.clone().unbind()));
+        let children = if class.kind == Kind::Set {
+            self.append(sorted_set::iterate_unsorted(object)?.map(Bound::unbind))
+        } else {
+            inserted.clone()
+        };
+        let (object, site) = (object.clone().unbind(), Some(site));
+        self.all.push(Snapshot { object, class, site, children, inserted, is_changed: false });
         Ok(())
+    }
+
+    fn append(&mut self, children: impl Iterator<Item = Py<PyAny>>) -> Range<usize> {
+        let start = self.children.len();
+        self.children.extend(children);
+        start..self.children.len()
     }
 
     /// Appends some snapshots of unchanged containers from another list.
     pub fn copy_from(&mut self, py: Python<'_>, other: &Snapshots, range: Range<usize>) {
         for snapshot in &other.all[range] {
-            let start = self.children.len();
-            self.children
-                .extend(other.children[snapshot.children.clone()].iter().map(|child| child.clone_ref(py)));
-            let (object, children) = (snapshot.object.clone_ref(py), start..self.children.len());
-            self.all.push(Snapshot { object, children, ..*snapshot });
+            let mut copy = |range: &Range<usize>| {
+                self.append(other.children[range.clone()].iter().map(|child| child.clone_ref(py)))
+            };
+            let children = copy(&snapshot.children);
+            let is_same = snapshot.inserted == snapshot.children;
+            let inserted = if is_same { children.clone() } else { copy(&snapshot.inserted) };
+            self.all.push(Snapshot {
+                object: snapshot.object.clone_ref(py),
+                children,
+                inserted,
+                ..*snapshot
+            });
         }
     }
 
@@ -166,15 +193,14 @@ impl Snapshots {
     pub fn restore<'py>(&mut self, py: Python<'py>, stack: &mut Vec<Bound<'py, PyAny>>) -> PyResult<()> {
         let first = stack.len();
         for snapshot in self.all.iter_mut().filter(|snapshot| snapshot.is_changed) {
-            let (object, children) =
-                (snapshot.object.bind(py), &mut self.children[snapshot.children.clone()]);
-            stack.reserve(children.len());
-            stack.extend(children.iter().map(|child| child.bind(py).clone()));
+            let object = snapshot.object.bind(py);
+            stack.extend(self.children[snapshot.inserted.clone()].iter().map(|child| child.bind(py).clone()));
             snapshot.class.refill(object, &stack[first..])?;
             stack.truncate(first);
             if snapshot.class.kind == Kind::Set {
                 // Its members may be in another order now.
                 snapshot.class.list_children(object, stack)?;
+                let children = &mut self.children[snapshot.children.clone()];
                 children.iter_mut().zip(stack.drain(first..)).for_each(|(old, new)| *old = new.unbind());
             }
             snapshot.is_changed = false;

@@ -14,7 +14,7 @@ use pyo3::types::{PyInt, PyList, PySet, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, ffi, intern};
 use smallvec::SmallVec;
 
-use super::classes::{hooks, strip_common};
+use super::classes::hooks;
 use crate::node_base::create_class;
 
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
@@ -58,18 +58,6 @@ impl Addresses {
     fn contains(&self, object: &Bound<PyAny>) -> bool {
         self.0.binary_search(&(object.as_ptr() as usize)).is_ok()
     }
-}
-
-/// Gives a set these members. It hashes only those that come or go, since hashing a record runs Python code.
-pub fn refill<'py>(set: &Bound<'py, PySet>, members: &[Bound<'py, PyAny>]) -> PyResult<()> {
-    let mut old = Vec::new();
-    list_unsorted(set, &mut old)?;
-    let (old, members) = strip_common(&old, members);
-    let (had, wanted) = (Addresses::new(old), Addresses::new(members));
-    for member in old.iter().filter(|member| !wanted.contains(member)) {
-        set.discard(member)?;
-    }
-    members.iter().filter(|member| !had.contains(member)).try_for_each(|member| set.add(member))
 }
 
 fn list_sorted<'py>(set: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>> {
