@@ -700,6 +700,8 @@ class Search:
         """Look for a finite path that violates a formula, in a search that has stopped with "states"."""
     def state(self, index: int) -> list[int]:
         """Return the slot values of a stored state."""
+    def find_uncovered(self, trees: list[int], start: int, end: int) -> int | None:
+        """Return the first stored state in a range in which one of these trees lacks a footprint."""
     def may_contain(self, state: list[int]) -> bool:
         """Return whether a state is stored. States on disk are not searched: with any, it is always true."""
     def values(self) -> list[list[int]]:

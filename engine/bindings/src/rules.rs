@@ -61,7 +61,7 @@ fn unknown_id_error(item: &str, id: u32) -> PyErr {
     PyValueError::new_err(format!("there is no {item} {id}"))
 }
 
-fn check_id(item: &str, id: u32, count: usize) -> PyResult<()> {
+pub(crate) fn check_id(item: &str, id: u32, count: usize) -> PyResult<()> {
     if (id as usize) < count { Ok(()) } else { Err(unknown_id_error(item, id)) }
 }
 

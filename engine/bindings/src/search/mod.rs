@@ -29,7 +29,7 @@ use super::cluster::make_transport;
 use super::host::{PythonHost, python_error, to_search_error};
 use super::interrupts::{limits, to_duration};
 use super::liveness::{self, LivenessReport, Scope};
-use super::rules::Rules;
+use super::rules::{Rules, check_id};
 
 /// The rules, the learner and the initial states of the abstract model, for a check of refinement.
 type SpecArguments<'py> = (Bound<'py, Rules>, Py<PyAny>, Vec<Vec<u32>>);
@@ -243,6 +243,20 @@ impl Search {
 
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {
         self.with_data(|data| Ok(data.search_containing(index)?.backend.values(&data.space, index)))
+    }
+
+    fn find_uncovered(&self, trees: Vec<u32>, start: u64, end: u64) -> PyResult<Option<u64>> {
+        self.with_data(|data| {
+            let rules = data.space.read_rules();
+            trees.iter().try_for_each(|&tree| check_id("tree", tree, rules.forest.trees.len()))?;
+            for index in start..end {
+                let values = data.search_containing(index)?.backend.values(&data.space, index);
+                if trees.iter().any(|&tree| rules.find_gap(tree, &values).is_some()) {
+                    return Ok(Some(index));
+                }
+            }
+            Ok(None)
+        })
     }
 
     /// A search on disk is too slow, so with states there the result is true.

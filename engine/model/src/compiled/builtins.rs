@@ -45,8 +45,12 @@ impl Machine<'_> {
             (Identity, &[value], []) => Ok(value),
             (Bool, &[value], []) => self.is_true(value).map(Value::from),
             (Type, &[value], []) => self.class_of(value).map(Value::Atom),
-            (GetAttr, &[owner, Value::Text(name)] | &[owner, Value::Text(name), _], []) => {
-                self.get_attribute(owner, name)
+            (GetAttr, &[owner, Value::Text(name)], []) => self.get_attribute(owner, name),
+            (GetAttr, &[owner, Value::Text(name), default], []) => {
+                Ok(self.get_optional_attribute(owner, name)?.unwrap_or(default))
+            }
+            (HasAttr, &[owner, Value::Text(name)], []) => {
+                Ok(Value::from(self.get_optional_attribute(owner, name)?.is_some()))
             }
             (Int, &[value @ (Value::Int(_) | Value::FALSE | Value::TRUE)], []) => {
                 self.apply_unary(Op::UAdd, value)
@@ -80,10 +84,10 @@ impl Machine<'_> {
                 self.create_from_pairs(listing)
             }
             (DefaultDict, &[Value::Atom(factory)], []) if self.program.atom(factory).is_callable => {
-                Ok(self.create_with_default(Missing::Inserts(factory)))
+                Ok(self.create_with_default(Missing::Inserts(factory), Vec::new()))
             }
-            (Counter, [], []) => Ok(self.create_with_default(Missing::Zero)),
-            (Counter, &[counted], []) if self.kind(counted) == Kind::Dict => self.raise(),
+            (Counter, [], []) => Ok(self.create_with_default(Missing::Zero, Vec::new())),
+            (Counter, &[counted], []) if self.kind(counted) == Kind::Dict => self.copy_counts(counted),
             (Dict, [] | [_], _) => {
                 let dict = self.heap.add_slice(Kind::Dict, &[]);
                 self.call_method(dict, Name::Update, arguments, keywords).map(|_| dict)
@@ -171,18 +175,26 @@ impl Machine<'_> {
         self.create_dict(items)
     }
 
-    fn create_with_default(&mut self, missing: Missing) -> Value {
-        let items = self.heap.take_vec();
+    /// Returns `None` if the owner is a record without this attribute.
+    fn get_optional_attribute(&mut self, owner: Value, name: u32) -> Step<Option<Value>> {
+        if let Some(class) = self.kind(owner).class() {
+            if self.call_known(Known::LacksAttribute, &[Value::Atom(class), Value::Text(name)])?
+                == Value::TRUE
+            {
+                return Ok(None);
+            }
+        }
+        self.get_attribute(owner, name).map(Some)
+    }
+
+    pub fn create_with_default(&mut self, missing: Missing, items: Vec<Value>) -> Value {
         self.heap.add_object(Object { kind: Kind::Dict, missing, items, ..Object::default() })
     }
 
     fn count(&mut self, listing: Listing) -> Step {
-        let (items, counter) = (self.arrange(listing)?, self.create_with_default(Missing::Zero));
-        for &item in &items {
-            let count = self.get_item(counter, item)?;
-            let count = self.apply(Op::Add, count, Value::Int(1))?;
-            self.set_item(counter, item, count)?;
-        }
+        let (items, entries) = (self.arrange(listing)?, self.heap.take_vec());
+        let counter = self.create_with_default(Missing::Zero, entries);
+        items.iter().try_for_each(|&item| self.count_once(counter, Op::Add, item))?;
         self.heap.recycle(items);
         Ok(counter)
     }

@@ -210,6 +210,14 @@ impl<'a> Machine<'a> {
     #[inline(never)]
     fn evaluate_builtin_method(&mut self, owner: Value, node: &Node) -> Step {
         let (name, nodes, kind) = (node.number() as u32, &node.children[1..], self.kind(owner));
+        if let ([generator @ Node { op: Op::Generator, .. }], Some(name)) = (nodes, Name::find(name)) {
+            if self.adds_items(owner, name) {
+                self.change(owner)?;
+                let listing = self.comprehend(generator, Goal::AddedTo(owner))?;
+                self.heap.recycle(listing.items);
+                return Ok(Value::NONE);
+            }
+        }
         let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
         if kind == Kind::Scalar {
             arguments.extend([node.argument, owner]);

@@ -114,6 +114,7 @@ named! {
         PopItem = "popitem", PopLeft = "popleft", Remove = "remove", Reverse = "reverse",
         SetDefault = "setdefault", Sort = "sort", SymmetricDifference = "symmetric_difference",
         Union = "union", Update = "update", Values = "values",
+        Elements = "elements", Subtract = "subtract", Total = "total",
         Default = "default", Key = "key", Repeat = "repeat", Start = "start", Strict = "strict",
         Dst = "dst", IsAnonymous = "_is_anonymous", Kind = "kind", Src = "src",
     }
@@ -122,9 +123,9 @@ named! {
 named! {
     Builtin {
         Abs, All, Any, Before, Bool, Chain, ChainFromIterable, Choose, Combinations, Copy, Counter, Deepcopy,
-        DefaultDict, Deque, Dict, Each, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, Identity, InFlight,
-        Int, IsInstance, Iter, Len, List, Map, Max, Min, Next, Pairwise, Permutations, Product, Range,
-        Replace, ReplaceInTuple, Require, Reversed, Send, Set, Sorted, Sum, Tuple, Type, Zip,
+        DefaultDict, Deque, Dict, Each, Enumerate, Filter, FromKeys, FrozenSet, GetAttr, HasAttr, Identity,
+        InFlight, Int, IsInstance, Iter, Len, List, Map, Max, Min, Next, Pairwise, Permutations, Product,
+        Range, Replace, ReplaceInTuple, Require, Reversed, Send, Set, Sorted, Sum, Tuple, Type, Zip,
     }
 }
 
@@ -138,6 +139,8 @@ named! {
         CallMethod,
         /// (class, second argument of `isinstance`)
         IsSubclass,
+        /// (class of records, name)
+        LacksAttribute,
         Len,
         Abs,
         /// Lists the items of an immutable value, such as a string.

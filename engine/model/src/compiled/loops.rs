@@ -59,6 +59,8 @@ pub enum Goal {
     Items,
     /// The first item. With a truth value, the first item that has it.
     First(Option<bool>),
+    /// Each item is added to this container at once, where the code for the next may see it.
+    AddedTo(Value),
 }
 
 /// What `Machine::end_pure` needs.
@@ -381,6 +383,7 @@ impl Machine<'_> {
                 let item = self.evaluate(&body.children[0])?;
                 let is_wanted = match goal {
                     Goal::First(Some(truth)) => self.is_true(item)? == truth,
+                    Goal::AddedTo(container) => self.add_item(container, item).map(|()| false)?,
                     _ => true,
                 };
                 listing.items.extend(is_wanted.then_some(item));

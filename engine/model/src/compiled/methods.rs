@@ -5,7 +5,6 @@ use super::code::{Name, Op};
 use super::heap::Watch;
 use super::loops::ordered;
 use super::machine::{Machine, Step};
-use super::program::Missing;
 use super::value::{Kind, Value};
 
 impl Machine<'_> {
@@ -16,6 +15,11 @@ impl Machine<'_> {
         arguments: &[Value],
         keywords: &[Keyword],
     ) -> Step {
+        if keywords.is_empty() && self.is_counter(owner) {
+            if let Some(result) = self.call_counter_method(owner, name, arguments)? {
+                return Ok(result);
+            }
+        }
         match (self.kind(owner), name, arguments, keywords) {
             (Kind::Dict, Name::Update, [] | [_], _) => {
                 self.expect_not_counter(owner)?;
@@ -99,11 +103,31 @@ impl Machine<'_> {
     }
 
     /// Ends the run if an iterator may read a container that gets its items one by one.
-    fn check_independent(&mut self, container: Value, iterable: Value) -> Step<()> {
+    pub fn check_independent(&mut self, container: Value, iterable: Value) -> Step<()> {
         match self.object(iterable).map(|object| object.watch) {
             Some(Watch::Container(id, _)) if Value::Local(id) != container => Ok(()),
             None | Some(Watch::Nothing) => Ok(()),
             _ => self.fall_back("a container is extended by an iterator that may read it"),
+        }
+    }
+
+    /// Returns whether a method only adds the items of its argument, one by one.
+    pub fn adds_items(&self, owner: Value, name: Name) -> bool {
+        match (self.kind(owner), name) {
+            (Kind::Set, Name::Update) | (Kind::List | Kind::Deque, Name::Extend) => true,
+            (_, name) => name == Name::Update && self.is_counter(owner),
+        }
+    }
+
+    /// Adds one item, as such a method does.
+    pub fn add_item(&mut self, container: Value, item: Value) -> Step<()> {
+        match self.kind(container) {
+            Kind::Set => self.add_member(container, item),
+            Kind::Dict => self.count_once(container, Op::Add, item),
+            _ => {
+                self.check_length(self.items(container).len() + 1)?;
+                self.change(container).map(|sequence| sequence.items.push(item))
+            }
         }
     }
 
@@ -118,7 +142,7 @@ impl Machine<'_> {
     }
 
     fn expect_not_counter(&mut self, dict: Value) -> Step<()> {
-        if self.missing(dict) == Missing::Zero { self.expect_plain(dict) } else { Ok(()) }
+        if self.is_counter(dict) { self.expect_plain(dict) } else { Ok(()) }
     }
 
     pub fn update_dict(&mut self, dict: Value, mut other: Value) -> Step<()> {

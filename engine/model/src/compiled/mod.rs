@@ -20,8 +20,8 @@
 //! * `cover` selects some values of a slot that stand for all in a check of their parts.
 //! * `evaluate`, `calls`, `loops` and `choices` interpret the syntax.
 //! * `selections` lets a comprehension skip the members that do not matter to it.
-//! * `compare`, `operators`, `collections`, `builtins`, `iterators`, `methods` and `network` are the
-//!   operations on data.
+//! * `compare`, `operators`, `collections`, `counters`, `builtins`, `iterators`, `methods` and `network`
+//!   are the operations on data.
 //!
 //! An *atom* is a Python object that the interpreter only refers to, such as a node, a class or a float. A
 //! *callout* is a call of a pure Python function, whose result is cached by its arguments.
@@ -39,6 +39,7 @@ pub mod code;
 mod collections;
 mod commit;
 mod compare;
+mod counters;
 pub mod cover;
 mod evaluate;
 mod heap;

@@ -73,6 +73,10 @@ impl Machine<'_> {
                 let members = self.combine_sets(op, left, right)?;
                 return Ok(self.heap.add(kind, members));
             }
+            Op::Add | Op::Sub if self.is_counter(left) && self.is_counter(right) => {
+                let copy = self.copy_counts(left)?;
+                return self.combine_counts(op, copy, right);
+            }
             Op::Add if kind == other && kind.is_sequence() => self.copy_items(left),
             Op::Add if kind.is_unordered_sequence() || other.is_unordered_sequence() => {
                 return self.join_unordered(left, right);
@@ -122,6 +126,9 @@ impl Machine<'_> {
             (Kind::List, Op::Mult) => {
                 let repeated = self.repeat(Kind::List, left, right)?;
                 self.change(left)?.items = self.copy_items(repeated);
+            }
+            (_, Op::Add | Op::Sub) if self.is_counter(left) && self.is_counter(right) => {
+                return self.combine_counts(op, left, right);
             }
             (Kind::Dict, Op::BitOr) => self.update_dict(left, right)?,
             (kind, _) if kind.is_container() || kind == Kind::UnorderedList => return self.raise(),

@@ -19,7 +19,7 @@ import sys
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableMapping
 from copy import deepcopy
-from types import FunctionType
+from types import FunctionType, GeneratorType
 from typing import Any, Self
 
 from dscheck.checker.notation.bytecode import identify_code, is_result_iterated, is_starting_loop
@@ -163,7 +163,16 @@ class TrackedDict(Proxy):
         return default
 
     def update(self, *others: Any, **named: Any) -> None:
-        if isinstance(self, Counter):  # it adds to the counts
+        is_counter = issubclass(self.__class__, Counter)
+        if (
+            is_counter
+            and len(others) == 1
+            and not named
+            and isinstance(others[0], list | tuple | GeneratorType)
+        ):
+            for name in others[0]:
+                self[name] += 1
+        elif is_counter:  # it adds to the counts
             self.to_builtin().update(*others, **named)
         else:
             for name, value in dict(*others, **named).items():

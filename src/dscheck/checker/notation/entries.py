@@ -148,7 +148,7 @@ class EntryBuffer:
             return
         selection = loop.select(collection, is_over_items=is_over_items)
         run.has_chosen_member = True
-        stored = run.arrange(run.sort_keys(collection, run.members(selection)), collection)
+        stored = run.arrange(run.sort_keys(collection, run.members(selection)), selection)
         for name in self._apply_changes(stored):
             yield (name, self.find(name)) if is_over_items else name
             has_same_test = loop.select(collection, is_over_items=is_over_items) is selection

@@ -34,6 +34,9 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     monitors/           @linearizable and @sequentially_consistent
     filters/            keeps the elements that a loop ignores out of the footprint
     conjunctions/       checks a costly invariant part by part
+    members/            gives each member of a collection its own footprints
+    variants.py         copies of a function with another body, for those two
+    loop_helpers.py     rewrites a helper with a simple loop as a comprehension
     direct/             direct runs, for methods whose footprints are rarely reused
     compiler/           translates those methods, so that the engine can run them
     reduction/          merges states by symmetry or by a @view

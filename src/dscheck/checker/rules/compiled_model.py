@@ -7,6 +7,7 @@ instance's decision tree. The subclass `System` decides which instances exist.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -111,6 +112,10 @@ class CompiledModel(ABC):
         """The trees whose footprints may have member choices, each with the `perform` that makes these."""
         self.member_methods: set[str] = set()
         """The names of the methods whose footprints have any."""
+        self.narrowed_after: dict[str, float] = {}
+        """For each narrowed action: the most states that its former trees have served."""
+        self.ordered_runs: defaultdict[str, list[tuple[int, State, list[int]]]] = defaultdict(list)
+        """By method: the tree, state and picks of each narrowed run that has met an order of keys."""
         self.errors: list[BaseException] = []
         """The exceptions that the model raised, by the engine's number."""
         self.python_calls = 0
@@ -169,6 +174,9 @@ class CompiledModel(ABC):
     def runs(self, tree: int, state: State) -> Iterator[Footprint]:
         return self._branches(tree, observe_state(state), (), state)
 
+    def is_within_bounds(self, state: State) -> bool:
+        return all(self.run_in(tree, state).leaf == 1 for tree in self.trees("bound"))
+
     def _branches(
         self, tree: int, observe: Observe, picks: Sequence[int], state: State
     ) -> Iterator[Footprint]:
@@ -213,7 +221,14 @@ class CompiledModel(ABC):
                 self._find_raising_picks(tree, state)
             if footprint.run.has_chosen_member:
                 self.member_methods.add(self.instances[tree].name)
+            if footprint.has_met_order:
+                self.ordered_runs[self.instances[tree].name].append((tree, state, footprint.run.picks))
             yield footprint
+
+    def complete_narrowed(self, tree: int, state: State) -> None:
+        """Add the footprints of a state that was expanded before this tree was narrowed."""
+        for footprint in self._fill_gaps(tree, observe_state(state), list(state)):
+            self.add_footprint(tree, footprint)
 
     def _find_raising_picks(self, tree: int, state: State) -> list[int]:
         """Return the picks of the first run that raises without member choices, after a narrowed one has."""

@@ -59,7 +59,7 @@ class Encoding:
                 self.key_orders.represent(message._packed)
         self.slots = Slots(rules, batches_values=not legacy)
         self.network = create_network(model, self.slots)
-        self.loops = None if legacy else Loops(self.layout, self.slots, self.network)
+        self.loops = None if legacy else Loops(self.layout, self.slots, self.network, unsplit or ())
         """Lets the model's loops skip the elements that their conditions reject; None with `legacy`."""
         assigned_in_setup = (place for start in self.layout.starts for place in start.values)
         self._fixed = list(dict.fromkeys([*self.layout.places, *assigned_in_setup]))

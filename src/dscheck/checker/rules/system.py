@@ -179,6 +179,8 @@ class System(CompiledModel):
     ) -> None:
         """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
         self.model.layout.check_sharing()
+        if self.encoding.loops is not None:
+            self.encoding.loops.check_counts()
         self._check_split_orders()  # also before the audits, which Ctrl-C may end
         with self.timing_audit("proxies"):
             self.stand_in_audit.run(path, budget, mode)
@@ -307,6 +309,7 @@ class System(CompiledModel):
             for restarted in method.trees:
                 self.rules.restart_tree(restarted)
             method.forget_footprints()
+            self.narrowed_after[method.name] = self.direct.planned_states
 
     @cached_property
     def _narrower(self) -> ActionNarrower:

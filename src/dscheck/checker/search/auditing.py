@@ -59,7 +59,7 @@ class Auditor:
         if search is not None and isinstance(report, Report):
             expanded = {"exhausted": sum(report.stored), "depth": sum(report.stored[:-1])}.get(report.stop)
             depth = len(report.stored) - 1 if report.stop == "depth" else None
-            scope = StoredStates(sum(report.stored), search.state, expanded, depth)
+            scope = StoredStates(sum(report.stored), search.state, expanded, depth, search)
             stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
         mode = "strict" if self._request.strict and audit == "sample" else audit
         try:

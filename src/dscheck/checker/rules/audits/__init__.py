@@ -15,6 +15,7 @@ random number. That is *hidden state*.
     dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
     listings.py          finds the runs that iterate over a dict
     variations.py        compares the outcomes of one such run
+    narrowed_orders.py   does both for an action with member choices, in all orders of the keys that it lists
     set_order.py         repeats some runs with sets in other orders
     set_dependences.py   reports the dependences that it finds
     set_uses.py          leaves out the methods that cannot depend on it

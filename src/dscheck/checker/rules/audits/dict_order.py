@@ -35,7 +35,7 @@ from dscheck.checker.rules.slot import State, pad_state, trim_state
 from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
-    from dscheck._engine import DirectBatch
+    from dscheck._engine import DirectBatch, Search
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.audits.key_uses.selection import KeyUses
     from dscheck.checker.rules.compiled_model import CompiledModel
@@ -97,6 +97,7 @@ class StoredStates(NamedTuple):
     """If the search has finished without a violation: the number of states below its limit on the depth."""
     depth: int | None = None
     """That limit, if it has ended the search."""
+    search: Search | None = None
 
 
 Scope = StoredStates | Literal["reachable", "any"]
@@ -199,7 +200,7 @@ class DictOrderAudit:
             return
         self._is_complete, self._is_cut_short = False, True
         self.check_path(path)
-        self._uses = uses = self._find_uses()
+        self._uses = uses = self._select_uses(scope, budget)
         try:
             is_needed = bool(uses.labels) or self._varies_identity
             self._is_complete = not is_needed or self._audit_search(states, budget, mode, scope)
@@ -207,10 +208,23 @@ class DictOrderAudit:
         finally:  # also after Ctrl-C
             self.open_labels = frozenset() if self._is_complete else uses.list_lost()
 
-    def _find_uses(self) -> KeyUses:
+    def _find_uses(self, skipped: Container[str] = ()) -> KeyUses:
         from dscheck.checker.rules.audits.key_uses.selection import KeyUses  # most models lose no order
 
-        return KeyUses(self._system)
+        return KeyUses(self._system, skipped)
+
+    def _select_uses(self, scope: Scope, budget: Budget) -> KeyUses:
+        """Leave out the methods whose footprints show that no order matters, whatever their source does."""
+        if not isinstance(scope, StoredStates) or self._orders.reordered_tables or self._varies_identity:
+            return self._find_uses()
+        tracked = {name for name, _ in self._samples} - self.direct_methods
+        uses = self._find_uses({name for name in tracked if (name, True) not in self._samples})
+        if uses.observers and scope.search and scope.expanded and not self._orders.count:
+            from dscheck.checker.rules.audits.narrowed_orders import NarrowedOrders
+
+            orders = NarrowedOrders(self._system, scope.search, scope.expanded, budget)
+            uses.leave_out(filter(orders.is_independent, sorted(uses.observers & tracked)))
+        return uses
 
     def _audit_search(self, states: int, budget: Budget, mode: str, scope: Scope) -> bool:
         """Return whether it has tried all variations of all runs."""
@@ -386,14 +400,10 @@ class DictOrderAudit:
         for index in Random(0).sample(range(stored.size), stored.size):
             state = stored.load(index)
             yield from ((tree, state) for tree in others)
-            if index < expanded and self._is_within_bounds(state):
+            if index < expanded and system.is_within_bounds(state):
                 yield from (
                     (tree, state) for tree in steps if not system.instances[tree].lacks_message(state)
                 )
-
-    def _is_within_bounds(self, state: State) -> bool:
-        system = self._system
-        return all(system.run_in(tree, state).leaf == 1 for tree in system.trees("bound"))
 
     def _list_subjects(self, runs: Iterable[tuple[int, State]]) -> Iterator[Subject]:
         """Return the runs that may depend on an order. The lines that list a dict take turns."""
@@ -431,7 +441,7 @@ class DictOrderAudit:
             if not pending or self._repeater.is_over:
                 break
             before, depth = pending.popleft()
-            if depth == self._depth or not self._is_within_bounds(before):
+            if depth == self._depth or not system.is_within_bounds(before):
                 continue
             for tree in system.trees(*STEPS):
                 outcomes = self._repeater.evaluate(Subject(tree, before)).outcome

@@ -26,7 +26,7 @@ from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
 from inspect import unwrap
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, cast
+from typing import Any
 
 from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
 from dscheck.checker.notation.closures import list_captured
@@ -100,7 +100,7 @@ class Reachable:
         """
         comparing = self._comparing
         if comparing and method in self._code.functions:
-            called = self._code.list_called(cast(FunctionType, method))
+            called = self._code.list_called(method)
             comparing = [function for function in comparing if function in called]
         return self._may_compare_indirectly or any(map(self._compares_records, comparing))
 

@@ -41,6 +41,7 @@ BUILTINS: Final[dict[Any, str]] = {
     filter: "Filter",
     frozenset: "FrozenSet",
     getattr: "GetAttr",
+    hasattr: "HasAttr",
     int: "Int",
     isinstance: "IsInstance",
     iter: "Iter",
@@ -179,6 +180,13 @@ def _is_subclass(cls: type, classes: Any) -> bool:
     return issubclass(GeneratorType if cls is generators.Unstarted else cls, classes)
 
 
+def _lacks_attribute(cls: Any, name: str) -> bool:
+    """The records of a compiled run have only their fields."""
+    has_hook = any("__getattr__" in vars(base) for base in cls.__mro__)
+    is_field = name in getattr(cls, "__dataclass_fields__", ())
+    return not (has_hook or is_field or name.startswith("_") or hasattr(cls, name))
+
+
 KNOWN: Final[dict[str, Any]] = {
     "NoneType": NoneType,
     "Bool": bool,
@@ -194,6 +202,7 @@ KNOWN: Final[dict[str, Any]] = {
     "Operate": _operate,
     "CallMethod": _call_method,
     "IsSubclass": _is_subclass,
+    "LacksAttribute": _lacks_attribute,
     "Address": Node.send,
     "Select": Model.in_flight,
     "Unseal": unseal,
@@ -204,7 +213,15 @@ KNOWN: Final[dict[str, Any]] = {
 """By their names in `Known` in code.rs."""
 
 _PURE_ON_ANY: Final = (
-    *(Model.all, Model.pairs, Model.in_flight, vars(Node)["peers"].fget, _is_subclass, super),
+    *(
+        Model.all,
+        Model.pairs,
+        Model.in_flight,
+        vars(Node)["peers"].fget,
+        _is_subclass,
+        _lacks_attribute,
+        super,
+    ),
     *(generators.find_reference, generators.find_resume, generators.find_iterator),
     *(generators.describe_site, instances.note_left, instances.find_position, _find_test),
 )

@@ -23,12 +23,13 @@ from dscheck.checker.rules.compiler.code import Function, Locations, Node, call,
 from dscheck.checker.rules.compiler.functions import format_field, is_at
 from dscheck.checker.rules.compiler.patterns import Pattern
 from dscheck.checker.rules.compiler.scopes import Comprehension, Scope
+from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.common.generated_code import fill, redefine
 from dscheck.common.syntax import find_definition, list_bound_names, list_parameters
 
 _MAX_NESTING: Final = 60
 """The interpreter is recursive, and runs on a thread's small stack."""
-_NOT_PLAIN: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_ASYNCHRONOUS: Final = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _UNTRANSLATED: Final = (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)
 """They change the meaning of a whole function."""
 _CONSUMERS: Final = (all, any, sum, min, max, sorted, list, tuple, set, frozenset)
@@ -43,9 +44,15 @@ _COMPREHENSIONS: Final = {
 
 def lower_function(function: FunctionType, locations: Locations) -> Function:
     """Raises NotCompiled if no run of the function can be compiled."""
-    if function.__code__.co_flags & _NOT_PLAIN:
-        raise NotCompiled(f"{function.__qualname__} is a generator or a coroutine")
+    if function.__code__.co_flags & _ASYNCHRONOUS:
+        raise NotCompiled(f"{function.__qualname__} is a coroutine")
     definition, class_name = _find_definition(function)
+    if inspect.isgeneratorfunction(function):
+        # The interpreter falls back if anything changes before the items of a generator are used.
+        rewritten = as_comprehension(definition) if isinstance(definition, ast.FunctionDef) else definition
+        if rewritten is definition:
+            raise NotCompiled(f"{function.__qualname__} is a generator with more than a loop and its tests")
+        definition = rewritten
     return _Lowering(function, class_name, locations).lower_function(definition, _list_defaults(function))
 
 

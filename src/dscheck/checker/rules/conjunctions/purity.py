@@ -2,7 +2,7 @@
 
 That holds if it is *pure*: it changes no object, keeps no iterator, and has no `while` loop, which might end
 only because of an earlier test. Attributes are not resolved: `x.size` stands for every function of that name
-in the model's code. What is unknown is impure.
+in the model's code. What is unknown is impure. A helper may return an iterator if its caller consumes that.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import itertools
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import is_dataclass
-from enum import EnumType
+from enum import Enum, EnumType, auto
 from functools import cached_property
 from types import FunctionType
 from typing import Any, Final
@@ -23,6 +23,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.type_calls import restore_builtin
+from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
 
@@ -62,7 +63,8 @@ _FUNCTIONS: Final = (
 )
 _READING_METHODS: Final = frozenset(
     (
-        *("get", "keys", "values", "items", "elements", "count", "index", "copy", "startswith", "endswith"),
+        *("get", "keys", "values", "items", "elements", "total", "count", "index", "copy"),
+        *("startswith", "endswith"),
         *("issubset", "issuperset", "isdisjoint", "union", "intersection", "difference"),
         *("all", "pairs", "in_flight", "is_majority", *_LAZY),
     )
@@ -78,10 +80,19 @@ _STATEMENTS: Final = (
 )
 
 
+class _Use(Enum):
+    """What the code does with the value of an expression."""
+
+    READ = auto()
+    CALLED = auto()
+    CONSUMED = auto()
+    """It calls the value, and is the only user of any iterator that this returns."""
+
+
 class Purity:
     def __init__(self, model: Model) -> None:
         self._code = code = model.layout.code
-        self._seen: set[Function] = set()
+        self._seen: set[tuple[Function, bool]] = set()
         modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
         files = {getattr(module, "__file__", None) or "" for module in modules}
         files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
@@ -110,35 +121,39 @@ class Purity:
         )
         return not self._code.gaps and all(map(self._is_pure_function, special))
 
-    def _allows_attribute(self, name: str, *, is_called: bool) -> bool:
+    def _allows_attribute(self, name: str, use: _Use) -> bool:
         members = list(filter(callable, map(_unwrap_member, self._code.list_by_name(name))))
-        if name in _OTHER_METHODS or (is_called and not members and name not in _READING_METHODS):
+        if name in _OTHER_METHODS or (use is not _Use.READ and not members and name not in _READING_METHODS):
             return False
-        return all(self._allows_object(member, is_called=is_called) for member in members)
+        return all(self._allows_object(member, use) for member in members)
 
-    def _is_pure_function(self, function: FunctionType) -> bool:
+    def _is_pure_function(self, function: FunctionType, *, is_consumed: bool = False) -> bool:
         node, _ = find_definition(function.__code__) or (None, "")
         if not isinstance(node, ast.FunctionDef):
             return False
-        if node in self._seen:
+        if (node, is_consumed) in self._seen:
             return True
-        self._seen.add(node)
+        self._seen.add((node, is_consumed))
+        node = as_comprehension(node)
         helpers = [one for one in node.body if isinstance(one, ast.FunctionDef) and _is_fixed(one, node)]
         scope = _build_scope(node, function) | dict.fromkeys((one.name for one in helpers), _PURE_HELPER)
         blocks = [(one.body, scope | dict.fromkeys(_list_locals(one))) for one in helpers]
-        blocks.append(([statement for statement in node.body if statement not in helpers], scope))
+        body: list[Any] = [statement for statement in node.body if statement not in helpers]
+        if is_consumed and body and isinstance(body[-1], ast.Return) and body[-1].value:
+            body[-1] = ast.Starred(body[-1].value, ast.Load())
+        blocks.append((body, scope))
         return all(self._allows_all(ast.Module(block, []), names) for block, names in blocks)
 
     def _allows_all(self, root: ast.AST, scope: dict[str, object]) -> bool:
-        nodes = list(ast.walk(root))
-        called = {one for node in nodes if isinstance(node, ast.Call) for one in _list_called(node, scope)}
-        return all(
-            self._allows(node, parent, scope, is_called=node in called)
-            for parent in nodes
-            for node in ast.iter_child_nodes(parent)
-        )
+        edges = [(node, parent) for parent in ast.walk(root) for node in ast.iter_child_nodes(parent)]
+        uses: dict[ast.AST, _Use] = {}
+        for node, parent in edges:
+            if isinstance(node, ast.Call):
+                uses |= dict.fromkeys(_list_passed_functions(node, scope), _Use.CALLED)
+                uses[node.func] = _Use.CONSUMED if _is_consumer(parent, scope) else _Use.CALLED
+        return all(self._allows(node, parent, scope, uses.get(node, _Use.READ)) for node, parent in edges)
 
-    def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object], *, is_called: bool) -> bool:
+    def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object], use: _Use) -> bool:
         match node:
             case ast.stmt():
                 return isinstance(node, _STATEMENTS)
@@ -153,11 +168,14 @@ class Purity:
             case ast.Subscript() if self._has_defaults:
                 return False
             case ast.Name(name) if scope.get(name) is next:  # it advances an iterator that nothing else has
-                return isinstance(parent, ast.Call) and is_called and _takes_generator(parent)
+                return isinstance(parent, ast.Call) and parent.func is node and _takes_generator(parent)
+            case ast.Name(name) if scope.get(name) is getattr or scope.get(name) is hasattr:
+                attribute = _find_attribute_name(node, parent)
+                return attribute is not None and self._allows_attribute(attribute, _Use.READ)
             case ast.Attribute(attr=name):
-                return self._allows_attribute(name, is_called=is_called)
+                return self._allows_attribute(name, use)
             case ast.Name(name):
-                return self._allows_object(restore_builtin(scope.get(name)), is_called=is_called)
+                return self._allows_object(restore_builtin(scope.get(name)), use)
             case ast.Lambda():  # one that is kept would see later assignments
                 return isinstance(parent, ast.keyword) or _is_consumer(parent, scope)
             case ast.GeneratorExp():
@@ -167,13 +185,14 @@ class Purity:
                 getattr(scope.get(name), "__name__", ""),
             }:
                 return _is_consumer(parent, scope)
-        return not is_called
+        return use is _Use.READ
 
-    def _allows_object(self, value: object, *, is_called: bool) -> bool:
+    def _allows_object(self, value: object, use: _Use) -> bool:
+        is_called = use is not _Use.READ
         if value is _PURE_HELPER or any(value is function for function in _FUNCTIONS):
             return True
         if isinstance(value, FunctionType):
-            return value is not require and self._is_pure_function(value)
+            return value is not require and self._is_pure_function(value, is_consumed=use is _Use.CONSUMED)
         if isinstance(value, type):
             is_record = is_dataclass(value) and not hasattr(value, "__post_init__")
             return not is_called or is_record or issubclass(value, tuple) or isinstance(value, EnumType)
@@ -214,15 +233,23 @@ def _unwrap_member(member: Any) -> object:
     return member.__func__ if isinstance(member, staticmethod | classmethod) else member
 
 
-def _list_called(call: ast.Call, scope: dict[str, object]) -> list[ast.expr]:
-    """Return the callee, and the arguments that it calls if it is a built-in function."""
+def _find_attribute_name(callee: ast.AST, call: ast.AST) -> str | None:
+    """Return the constant name in a call of `getattr`."""
+    match call:
+        case ast.Call(function, [_, ast.Constant(str(name)), *_], []) if function is callee:
+            return name
+    return None
+
+
+def _list_passed_functions(call: ast.Call, scope: dict[str, object]) -> list[ast.expr]:
+    """Return the arguments that a built-in function calls."""
     callee = scope.get(call.func.id) if isinstance(call.func, ast.Name) else None
     passed: list[ast.expr] = []
     if callee is map or callee is filter:
         passed = call.args[:1]
     elif callee is sorted or callee is min or callee is max:
         passed = [keyword.value for keyword in call.keywords if keyword.arg in ("key", None)]
-    return [call.func, *(node for node in passed if not isinstance(node, ast.Constant))]
+    return [node for node in passed if not isinstance(node, ast.Constant)]
 
 
 def _takes_generator(call: ast.Call) -> bool:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from math import inf
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
@@ -55,6 +56,8 @@ class DirectRunner:
         self._batches, self._stride = 0, 1
         self._linker: Linker | None = None
         self._runs_inline = False
+        self.planned_states: float = inf
+        """The states up to the end of the current round. The replay of a checkpoint does not give them."""
 
     @property
     def _is_possible(self) -> bool:
@@ -66,6 +69,7 @@ class DirectRunner:
 
     def plan(self, states: int, missed: list[int]) -> tuple[list[bool], list[int]] | None:
         """Choose between tracked and direct runs; see `Policy.plan`."""
+        self.planned_states = states
         if self._executor is not None:
             self._executor.limit_joins(states)
         return self.policy.plan(states, missed, self._is_possible)

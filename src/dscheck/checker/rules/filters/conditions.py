@@ -42,6 +42,10 @@ class _Undecided(Exception):  # noqa: N818 - it is no error
     """The value of the expression cannot be determined here."""
 
 
+class _Either(_Undecided):
+    """A test of a count may be true or false, but has no effect and raises nothing."""
+
+
 class Condition:
     def __init__(self, target: ast.expr, test: ast.expr, is_builtin: Callable[[str], bool]) -> None:
         """`target` is a name, or nested tuples of names.
@@ -56,6 +60,8 @@ class Condition:
         self._lengths: list[tuple[tuple[int, ...], int]] = []
         """For each tuple in the target: the indices that lead to it, and its length."""
         self._bind(target, ())
+        self.tests_value = False
+        """Whether a part of the test only compares the second item of the element, as in `count > 0`."""
         self._test, results = self._compile_test(test)
         self.can_reject = False in results
         """Whether the test can be found false for any element. If not, a filter is useless."""
@@ -111,10 +117,32 @@ class Condition:
                 return self._compile_test(node.test)
         count = len(self.operands)
         try:
-            return self._compile(node), {False, True}
+            return self._compile_value_test(node) or self._compile(node), {False, True}
         except _Undecided:
             del self.operands[count:]  # those of the abandoned expression need not be read
             return _give_up, set()
+
+    def _compile_value_test(self, node: ast.expr) -> Evaluate | None:
+        """Return None unless it is that item, alone or compared with a number."""
+        match node:
+            case ast.Name(name):
+                limit: ast.expr = ast.Constant(0)
+            case ast.Compare(ast.Name(name), [comparison], [limit]) if isinstance(comparison, _OF_NUMBERS):
+                pass
+            case _:
+                return None
+        if self._names.get(name) != (1,):
+            return None
+        whole, evaluate_limit = self._compile(node), self._compile(limit)
+        self.tests_value = True
+
+        def evaluate(element: Any, operands: Sequence[Any]) -> Any:
+            if type(element) is not _CountedItem:
+                return whole(element, operands)
+            _number(evaluate_limit(element, operands))
+            raise _Either
+
+        return evaluate
 
     def _compile(self, node: ast.expr, is_container: bool = False) -> Evaluate:
         """Compile an expression, or raise `_Undecided` if its form is not supported.
@@ -187,11 +215,16 @@ class Filter:
 
         In a loop over a table's items, this avoids reading the values of those that the key alone rules out.
         """
-        return not (is_plain(table_key) and self._condition.rejects(_Item((table_key,)), self._operands))
+        return self.for_keys.keeps(table_key)
 
     @cached_property
     def for_keys(self) -> Filter:
-        return _KeyFilter(self._condition, self._operands)
+        return _KeyFilter(self._condition, self._operands, _Item)
+
+    @cached_property
+    def for_counted_keys(self) -> Filter:
+        """Like `for_keys`, for a dict whose values are integers."""
+        return _KeyFilter(self._condition, self._operands, _CountedItem)
 
     def map_operands(self, function: Callable[[Any], Any]) -> Filter:
         return Filter(
@@ -202,11 +235,17 @@ class Filter:
 class _KeyFilter(Filter):
     """Selects the keys of a dict, for a loop over its items."""
 
+    def __init__(self, condition: Condition, operands: Sequence[Any], item_class: type[_Item]) -> None:
+        super().__init__(condition, operands)
+        self._item_class = item_class
+
     def keeps(self, element: Any) -> bool:
-        return self.keeps_key(element)
+        return not (
+            is_plain(element) and self._condition.rejects(self._item_class((element,)), self._operands)
+        )
 
     def map_operands(self, function: Callable[[Any], Any]) -> Filter:
-        return super().map_operands(function).for_keys
+        return _KeyFilter(self._condition, super().map_operands(function)._operands, self._item_class)
 
 
 class _Item(tuple[Any, ...]):
@@ -220,6 +259,10 @@ class _Item(tuple[Any, ...]):
         return 2
 
 
+class _CountedItem(_Item):
+    """One whose value is known to be an integer."""
+
+
 def _call(function: Callable[..., Any], parts: Sequence[Evaluate]) -> Evaluate:
     if len(parts) == 2:
         first, second = parts
@@ -229,9 +272,15 @@ def _call(function: Callable[..., Any], parts: Sequence[Evaluate]) -> Evaluate:
 
 def _short_circuit(parts: Sequence[Evaluate], decisive: bool) -> Evaluate:
     def evaluate(element: Any, operands: Sequence[Any]) -> bool:
+        is_open = False
         for part in parts:
-            if _truth(part(element, operands)) is decisive:
-                return decisive
+            try:
+                if _truth(part(element, operands)) is decisive:
+                    return decisive
+            except _Either:
+                is_open = True
+        if is_open:
+            raise _Either
         return not decisive
 
     return evaluate
@@ -251,7 +300,7 @@ def _descend(element: Any, path: Sequence[int]) -> Any:
 
 
 def _known(value: Any) -> Any:
-    return _give_up() if value is UNKNOWN or type(value) is _Item else value
+    return _give_up() if value is UNKNOWN or isinstance(value, _Item) else value
 
 
 def _truth(value: Any) -> bool:
@@ -296,6 +345,7 @@ def _ordering(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
     return lambda a, b: compare(_ordered(a), _ordered(b))
 
 
+_OF_NUMBERS: Final = (ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE)
 _ARITHMETIC: Final[dict[type, Callable[[Any, Any], Any]]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,

@@ -12,13 +12,14 @@ operands, so they are read again before each element.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Container, Hashable, Iterator
 from operator import is_
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.bytecode import find_target_span
-from dscheck.checker.notation.run import Collection, Loop, Place, current_run
+from dscheck.checker.notation.precision import CannotSplit
+from dscheck.checker.notation.run import Collection, Loop, Place, current_run, name_holder
 from dscheck.checker.rules.filters.conditions import Condition, Filter, identify
 from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, is_plain
 from dscheck.checker.rules.filters.source import find_condition, list_local_names
@@ -72,7 +73,7 @@ class _Site:
 
 
 class Loops:
-    def __init__(self, layout: Layout, slots: Slots, network: Network) -> None:
+    def __init__(self, layout: Layout, slots: Slots, network: Network, unsplit: Container[str] = ()) -> None:
         self.layout, self.slots, self.network = layout, slots, network
         self._by_offset: dict[tuple[int, int, int], tuple[_Site | None, object]] = {}
         """The sites, by the ids of a frame's code and globals and by its bytecode offset.
@@ -82,6 +83,25 @@ class Loops:
         """
         self._by_target: dict[Hashable, _Site | None] = {}
         """The same sites by source position, since a loop's offset may change when Python specialises it."""
+        self._unsplit = unsplit
+        self._bags: dict[str, bool] = {}
+
+    def assume_counts(self, collection: Collection) -> bool:
+        """Return whether a dict variable is a bag, whose values are integers. The answer never changes."""
+        if (variable := name_holder(collection)) not in self._bags:
+            self._bags[variable] = _label_counts(variable) not in self._unsplit and self._has_counts(variable)
+        return self._bags[variable]
+
+    def check_counts(self) -> None:
+        """Raise CannotSplit if a variable that was taken for a bag has had another value since."""
+        wrong = [name for name, is_bag in self._bags.items() if is_bag and not self._has_counts(name)]
+        if wrong:
+            raise CannotSplit(map(_label_counts, wrong))
+
+    def _has_counts(self, variable: str) -> bool:
+        slots = (slot for slot in self.slots.all() if name_holder(slot.place) == variable)
+        entries = (entry for slot in slots for entry in slot.cover_values().values() if entry)
+        return all(type(entry) is tuple and type(entry[0]) is int for entry in entries)
 
     def open(self, run: SlotRun, frame: FrameType) -> Loop | None:
         code, namespace = frame.f_code, frame.f_globals
@@ -96,6 +116,11 @@ class Loops:
             self._by_offset[location] = self._by_target[target], (code, namespace)
         site, _ = self._by_offset[location]
         return _FilteredLoop(site, frame, run, self) if site else None
+
+
+def _label_counts(variable: str) -> str:
+    """Return the label that keeps a variable from being taken for a bag. Checkpoints store it."""
+    return f"the counts in {variable}"
 
 
 class _FilteredLoop(Loop):
@@ -128,7 +153,12 @@ class _FilteredLoop(Loop):
     def select(self, collection: Collection, *, is_over_items: bool) -> Collection:
         if (current := self._update_filter()) is None:
             return collection
-        return self._loops.slots.select(collection, current.for_keys if is_over_items else current)
+        if not is_over_items:
+            return self._loops.slots.select(collection, current)
+        has_counts = self._site.condition.tests_value and self._loops.assume_counts(collection)
+        return self._loops.slots.select(
+            collection, current.for_counted_keys if has_counts else current.for_keys
+        )
 
     def _finite_members(self, collection: Collection, universe: tuple[Any, ...]) -> Iterator[Any]:
         current = self._update_filter()

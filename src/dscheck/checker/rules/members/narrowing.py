@@ -3,7 +3,7 @@
     self.sent                              narrow(self.sent)
     self.counts.items()                    narrow(self.counts, "items")
     self.sent - self.lost                  narrow_difference(self.sent, self.lost)
-    [f(m) for m in X if g(m)], list(X)     the same with X narrowed; also `tuple` and `sorted`
+    [f(m) for m in X if g(m)], list(X)     the same with X narrowed; also `tuple`, `sorted`, `filter`, `map`
     self.pending(s)                        a call of a copy of `pending`, whose result is narrowed
 
 Each of these forms distributes over the members, provided that the whole expression is pure.
@@ -16,6 +16,7 @@ from collections.abc import Callable
 from types import FunctionType, MethodType
 from typing import Any
 
+from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.checker.rules.members.iterables import Sorter, narrow, narrow_difference
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.generated_code import fill_expression, map_children, replace_fields
@@ -70,6 +71,9 @@ class Narrower:
         return node
 
     def _narrow_builtin(self, call: ast.Call, name: str, definition: Definition) -> ast.expr:
+        if name in ("filter", "map") and len(call.args) == 2:
+            iterable = self.narrow(call.args[1], definition)
+            return call if iterable is call.args[1] else replace_fields(call, args=[call.args[0], iterable])
         if len(call.args) != 1 or (iterable := self.narrow(call.args[0], definition)) is call.args[0]:
             return call
         if name == "sorted":
@@ -86,7 +90,7 @@ class Narrower:
                 return replace_fields(node, value=self.narrow(node.value, definition))
             return node if isinstance(node, ast.FunctionDef) else map_children(node, convert)
 
-        return map_children(definition.node, convert).body
+        return map_children(as_comprehension(definition.node), convert).body
 
 
 def _wrap(node: ast.expr) -> ast.expr:

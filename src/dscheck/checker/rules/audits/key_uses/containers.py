@@ -77,6 +77,13 @@ def _call_on_dict(code: Expressions, receiver: Summary, name: str, call: Call) -
             heap.write(receiver, Part.ANY, NOTHING, Mode.ORDERED)
             code.merge(receiver, unite(sources), call.keywords)
             return NONE
+        case "update" | "subtract", [sources] if receiver.cls is Counter and not call.keywords:
+            code.add_counts(receiver, sources)
+            return NONE
+        case "elements", [] if receiver.cls is Counter and heap.read(receiver) <= INTEGERS:
+            return heap.collect(
+                call.node, Iterator, heap.iterate(only(receiver)), heap.find_orders(only(receiver))
+            )
         case "copy", []:
             code.merge(result := heap.create(call.node, receiver.cls, receiver.constant), only(receiver))
             return only(result)

@@ -19,6 +19,7 @@ from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.key_uses.guards import Constants, list_implied, restrict, restrict_classes
 from dscheck.checker.rules.audits.key_uses.heap import Heap
+from dscheck.checker.rules.audits.key_uses.loops import Mode
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
     BOOL,
@@ -69,6 +70,12 @@ class Call:
     keywords: dict[str, Value] = field(default_factory=dict)
     constants: list[Any] = field(default_factory=list)
     """Those of the first `arguments`, as in `Scope`."""
+    further: Value | None = None
+    """What a final `*items` adds to the arguments, any number of times."""
+
+    def reject_further(self) -> None:
+        if self.further is not None:
+            raise UnknownUseError
 
 
 def select_part(summary: Summary, index: ast.expr | None) -> Hashable:
@@ -324,6 +331,26 @@ class Expressions(ABC):
             heap.add(target, Part.ANY, values)
             heap.note_insertion(target, keys, heap.find_orders(only(source)))
 
+    def add_counts(self, counter: Summary, sources: Value) -> None:
+        """Apply `Counter.update` or `subtract`."""
+        heap = self.heap
+        counts = unite(heap.read(one) for one in sources | only(counter) if one.cls in DICTS)
+        if not counts <= INT:
+            raise UnknownUseError
+        heap.observe(
+            frozenset(one for one in sources if one.cls is Iterator)
+        )  # its code may read the counter
+        heap.hash(keys := heap.iterate(sources))
+        heap.write(counter, Part.ANY, INT, Mode.ORDERED)
+        heap.note_insertion(counter, keys, heap.find_orders(sources))
+
+    def combine_counts(self, counter: Summary, others: Value) -> None:
+        """Apply `+=` or `-=`, which also remove the keys without a positive count."""
+        if not are_all(others, *DICTS):
+            raise UnknownUseError
+        self.add_counts(counter, others)
+        self.heap.note_removal(counter)
+
     def unpack(self, value: Value, count: int) -> list[Value]:
         heap = self.heap
         fitting = frozenset(one for one in value if one.length == count)
@@ -409,6 +436,9 @@ class Expressions(ABC):
             if isinstance(operator, ast.BitAnd | ast.BitOr | ast.BitXor):
                 return both
             return INT if both <= INTEGERS and not isinstance(operator, ast.Div | ast.Pow) else NUMBERS
+        if isinstance(operator, ast.Add | ast.Sub) and are_all(both, Counter):
+            self.combine_counts(result := heap.create(site, Counter), both)
+            return only(result)
         if isinstance(operator, ast.BitOr) and are_classes(both):
             return both  # a union of classes
         if are_all(both, *_SET_LIKE):

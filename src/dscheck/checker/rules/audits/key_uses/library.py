@@ -10,7 +10,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, ItemsView, Iterator
 from copy import copy, deepcopy
 from dataclasses import MISSING, fields, is_dataclass, replace
-from itertools import chain, combinations, pairwise, permutations, product
+from itertools import chain, combinations, combinations_with_replacement, pairwise, permutations, product
 from typing import Any, Final, NewType
 
 from dscheck.checker.notation.actions import choose, require
@@ -184,13 +184,20 @@ def _pair_up(code: Expressions, function: Any, call: Call) -> Value:
     return heap.collect(call.node, Iterator, rows)
 
 
-def _map(code: Expressions, _: Any, call: Call) -> Value:
-    """Only over an iterable that has no order of a dict. It is analysed like a generator expression."""
-    heap, iterable = code.heap, unite(call.arguments[1:])
-    if len(call.arguments) != 2 or heap.find_orders(iterable) or not isinstance(call.node, ast.Call):
+def _apply_to_items(code: Expressions, function: Any, call: Call) -> Value:
+    """`map` and `filter` are analysed like a generator expression."""
+    if len(call.arguments) != 2 or not isinstance(call.node, ast.Call):
         raise UnknownUseError
-    results = code.call(call.arguments[0], Call(call.node.args[0], [heap.iterate(iterable)]))
-    return heap.collect(call.node, Iterator, results)
+    heap, (applied, iterable) = code.heap, call.arguments
+    heap.observe(frozenset(one for one in iterable if one.cls is Iterator))  # its code runs between the calls
+    with heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
+        items = heap.iterate(iterable)
+        results = code.call(
+            applied - NONE if function is filter else applied, Call(call.node.args[0], [items])
+        )
+        if function is filter:
+            heap.read_size(results | items)
+    return heap.collect(call.node, Iterator, items if function is filter else results, loop.orders)
 
 
 def _take_first(code: Expressions, _: Any, call: Call) -> Value:
@@ -271,6 +278,29 @@ def _replace_in_tuple(code: Expressions, call: Call) -> Value:
     return results
 
 
+def _read_field(code: Expressions, function: Any, call: Call) -> Value:
+    """For `getattr` and `hasattr` with a constant name, on records that may lack it."""
+    match call.node:
+        case ast.Call(_, [_, ast.Constant(str(name)), *_]):
+            records, _, *default = call.arguments
+        case _:
+            raise UnknownUseError
+    heap, found = code.heap, unite(default)
+    for record in records:
+        if not is_record(record.cls):
+            raise UnknownUseError
+        is_field = name in getattr(record.cls, "__dataclass_fields__", ())
+        if is_field or hasattr(record.cls, name):
+            if type(getattr(record.cls, name, None)) is property:  # its AttributeError would be caught
+                raise UnknownUseError
+            found |= code.read_attribute(record, name, call.node)
+        elif not issubclass(record.cls, tuple):
+            found |= heap.read(record, name)
+    if function is getattr and not default:
+        heap.fail()
+    return found if function is getattr else BOOL
+
+
 # -- the notation
 
 
@@ -319,7 +349,8 @@ _Rule = Callable[[Expressions, Any, Call], Value]
 _WITH_KEYWORDS: Final[dict[Any, _Rule]] = {
     **dict.fromkeys((sorted, min, max), _sort),
     **dict.fromkeys((dict, defaultdict, Counter, OrderedDict), _build_dict),
-    **dict.fromkeys((zip, enumerate, product, combinations, permutations, pairwise), _pair_up),
+    **dict.fromkeys((zip, enumerate, product, pairwise), _pair_up),
+    **dict.fromkeys((combinations, combinations_with_replacement, permutations), _pair_up),
     **dict.fromkeys((Model.all, Model.pairs, Model.in_flight), _list_instances),
     replace: _replace,
 }
@@ -330,9 +361,10 @@ _WITHOUT_KEYWORDS: Final[dict[Any, _Rule]] = {
     **dict.fromkeys((copy, deepcopy), _copy),
     **dict.fromkeys((require, choose), _guard),
     **dict.fromkeys((Node.send, Node.reply, Node.broadcast), _send),
+    **dict.fromkeys((map, filter), _apply_to_items),
+    **dict.fromkeys((getattr, hasattr), _read_field),
     type: _find_class,
     sum: _sum,
-    map: _map,
     next: _take_first,
     dict.fromkeys: _build_from_keys,
     before: _evaluate_before,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from functools import cache
 from itertools import product
 from operator import attrgetter, methodcaller
@@ -40,22 +40,34 @@ class _Uses(NamedTuple):
 
 
 class KeyUses:
-    def __init__(self, system: CompiledModel) -> None:
-        self._system, self._layout = system, system.model.layout
+    def __init__(self, system: CompiledModel, skipped: Container[str] = ()) -> None:
+        """`skipped` names the methods that are known to get no dict with a lost order."""
+        self._system, self._layout, self._skipped = system, system.model.layout, skipped
         self._stored = Stored(system.encoding)
         self._list_packed = cache(self._stored.list_packed)
         has_lost = any(map(self._is_lost, (*self._stored.variables, *self._messages)))
-        uses = list(self._analyze_methods()) if has_lost else []
+        self._uses = list(self._analyze_methods()) if has_lost else []
+        self._select()
+
+    def leave_out(self, names: Iterable[str]) -> None:
+        """Take these methods not to observe an order. They may still copy one."""
+        independent = set(names)
+        for name, uses in self._uses:
+            if name in independent:
+                uses.observed.clear()
+        self._select()
+
+    def _select(self) -> None:
+        uses = self._uses
         copies = {copy for _, one in uses for copy in one.copies}
         observed = {label for _, one in uses for label in one.observed}
         kept = {target for source, target in copies if source != target and self._keeps_order(target)}
         relevant = _close(observed | kept, {(target, source) for source, target in copies})
         self.labels = relevant & _close(filter(self._is_lost, relevant), copies)
         """Those whose order matters, and is lost or may come from one that is."""
-        self.methods = {
-            name
-            for name, one in uses
-            if one.observed & self.labels or any(self.labels.issuperset(copy) for copy in one.copies)
+        self.observers = {name for name, one in uses if one.observed & self.labels}
+        self.methods = self.observers | {
+            name for name, one in uses if any(self.labels.issuperset(copy) for copy in one.copies)
         }
 
     def list_lost(self) -> frozenset[str]:
@@ -78,7 +90,8 @@ class KeyUses:
     def _analyze_methods(self) -> Iterator[tuple[str, _Uses]]:
         groups: defaultdict[tuple[str, Any], list[Instance]] = defaultdict(list)
         for instance in self._system.instances:
-            if instance.kind not in _WITHOUT_OWN_CODE and not _is_built_in(instance.source):
+            has_own_code = instance.kind not in _WITHOUT_OWN_CODE and not _is_built_in(instance.source)
+            if has_own_code and instance.name not in self._skipped:
                 groups[instance.name, instance.source].append(instance)
         for (name, source), instances in groups.items():
             for process in vars(source).get("processes", [None]):

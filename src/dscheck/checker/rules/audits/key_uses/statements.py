@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import ast
 import inspect
+from collections import Counter
 from collections.abc import Callable, Hashable, ItemsView, Iterable, Iterator, KeysView, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import lru_cache, partial
+from itertools import takewhile
 from types import CodeType, FunctionType, MethodType
 from typing import Final
 
@@ -35,6 +38,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     unite,
 )
 from dscheck.checker.rules.filters.operands import UNKNOWN
+from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -114,12 +118,18 @@ class Interpreter(Expressions):
                 is_required = self._depth == 1 and node in self._required and self._is_one(node.func, all)
                 loop.exits.add(Exit.FAILURE if is_required else Exit.BREAK)
             return BOOL
-        call = Call(node, constants=list(map(self.constants.evaluate, node.args)))
+        single = takewhile(lambda argument: not isinstance(argument, ast.Starred), node.args)
+        call = Call(node, constants=list(map(self.constants.evaluate, single)))
         for argument in node.args:
-            if isinstance(argument, ast.Starred) and self._is_union(function):
-                call.arguments.append(heap.iterate(self.evaluate(argument.value)))
-            else:
+            if not isinstance(argument, ast.Starred):
                 call.arguments.append(self.evaluate(argument))
+            elif self._is_union(function):
+                call.arguments.append(heap.iterate(self.evaluate(argument.value)))
+            elif argument is node.args[-1]:
+                heap.observe(spread := self.evaluate(argument.value))
+                call.further = heap.iterate(spread) | heap.fail()
+            else:
+                raise UnknownUseError
         for keyword in node.keywords:
             if keyword.arg is None:
                 raise UnknownUseError
@@ -154,14 +164,16 @@ class Interpreter(Expressions):
         if function.cls is MethodType:
             receivers = self.heap.get(function, Part.SOURCE)
             if isinstance(code, str):
+                call.reject_further()
                 return unite(call_method(self, one, code, call) for one in receivers)
-            call = Call(call.node, [receivers, *call.arguments], call.keywords, [UNKNOWN, *call.constants])
+            call = replace(call, arguments=[receivers, *call.arguments], constants=[UNKNOWN, *call.constants])
         elif function.cls is not Code:
             return self.heap.fail()
         if type(code) is FunctionType and not self.heap.stored.is_library(
             code.__globals__.get("__name__", "")
         ):
             return self._call_function(code, call)
+        call.reject_further()
         return call_library(self, code, call)
 
     def _call_function(self, function: FunctionType, call: Call) -> Value:
@@ -169,7 +181,9 @@ class Interpreter(Expressions):
         if definition is None or isinstance(definition, ast.AsyncFunctionDef):
             raise UnknownUseError
         if inspect.isgeneratorfunction(function) and call.node not in self._delegations:
-            raise UnknownUseError
+            if isinstance(definition, ast.Lambda) or as_comprehension(definition) is definition:
+                raise UnknownUseError
+            definition = as_comprehension(definition)
         positional = function.__code__.co_varnames[: function.__code__.co_argcount]
         defaults = dict(zip(positional[::-1], (function.__defaults__ or ())[::-1], strict=False))
         keywords = {
@@ -177,20 +191,22 @@ class Interpreter(Expressions):
             for name, default in (defaults | (function.__kwdefaults__ or {})).items()
             if name not in positional[: len(call.arguments)]
         }
-        return self._enter(
-            definition,
-            function,
-            None,
-            Call(call.node, call.arguments, keywords | call.keywords, call.constants),
-        )
+        return self._enter(definition, function, None, replace(call, keywords=keywords | call.keywords))
 
     def _enter(self, definition: Function, function: FunctionType, outer: Scope | None, call: Call) -> Value:
         parameters = list_parameters(definition)
         positional = parameters[: len(definition.args.posonlyargs) + len(definition.args.args)]
         given = dict(zip(positional, call.arguments, strict=False)) | call.keywords
         constants = dict(zip(positional, call.constants, strict=False))
-        if rest := definition.args.vararg:
-            given[rest.arg] = self.heap.create_tuple((call.node, rest), call.arguments[len(positional) :])
+        rest, surplus = definition.args.vararg, call.arguments[len(positional) :]
+        if call.further is not None:
+            given |= {
+                name: given.get(name, NOTHING) | call.further for name in positional[len(call.arguments) :]
+            }
+            if rest:
+                given[rest.arg] = self.heap.collect((call.node, rest), tuple, unite(surplus) | call.further)
+        elif rest:
+            given[rest.arg] = self.heap.create_tuple((call.node, rest), surplus)
             if len(call.constants) == len(call.arguments):
                 constants[rest.arg] = tuple(call.constants[len(positional) :])
         if definition.args.kwarg or given.keys() != set(parameters) or self._depth == _MAX_DEPTH:
@@ -342,6 +358,12 @@ class Interpreter(Expressions):
 
     def _assign(self, target: ast.expr, value: Value, mode: Hashable = Mode.ORDERED) -> None:
         match target:
+            case ast.Tuple([*targets, ast.Starred(rest)]) | ast.List([*targets, ast.Starred(rest)]):
+                self.heap.observe(value)
+                items = self.heap.iterate(value) | self.heap.fail()
+                for one in targets:
+                    self._assign(one, items)
+                self._assign(rest, self.heap.collect(rest, list, items))
             case ast.Tuple(targets) | ast.List(targets):
                 for one, item in zip(targets, self.unpack(value, len(targets)), strict=True):
                     self._assign(one, item)
@@ -388,7 +410,10 @@ class Interpreter(Expressions):
         old = self.evaluate(target)
         mutable = frozenset(one for one in old if one.cls in (set, *LISTS, *DICTS))
         for container in mutable:
-            call_method(self, container, _IN_PLACE.get(type(node.op), ""), Call(node, [operand]))
+            if container.cls is Counter and isinstance(node.op, ast.Add | ast.Sub):
+                self.combine_counts(container, operand)
+            else:
+                call_method(self, container, _IN_PLACE.get(type(node.op), ""), Call(node, [operand]))
         if old != mutable:
             self._assign(target, mutable | self.operate(node, node.op, old - mutable, operand))
 
