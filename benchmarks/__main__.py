@@ -46,6 +46,8 @@ _SPACES: Final = (
 )
 _SPECIFICATIONS: Final = ("btree", "key_value_store", "elevator", "allocator", "write_through_cache", "jobs")
 """Those with fewer than 500,000 states."""
+_INDUSTRY: Final = ("raft_bag", "zen_with_terms", "distributed_transaction")
+_PATH_OPTIONS: Final = ("tlc", "examples", "industry", "logs")
 _TRANSACTIONS: Final = (
     "^(rw-register|list-append)/.*/(default|snapshot-isolation)/(none/correct|bursts/.*)/100000$"
 )
@@ -56,6 +58,11 @@ PARTS: Final = {
     "start-up": Part("startup"),
     "tlc": Part(
         f"specifications --tlc {{tlc}} --examples {{examples}} --runs 1 {_only(*_SPECIFICATIONS)}",
+        "java unshare",
+    ),
+    "tlc-industry": Part(
+        "specifications --tlc {tlc} --examples {examples} --industry {industry} --runs 1 "
+        + _only(*_INDUSTRY),
         "java unshare",
     ),
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
@@ -95,11 +102,12 @@ def _parse_arguments() -> argparse.Namespace:
     add("--only", action="append", choices=PARTS, metavar="PART", help="only this part; repeatable")
     add("--tlc", type=Path, metavar="JAR", help="tla2tools.jar")
     add("--examples", type=Path, metavar="CHECKOUT", help="of github.com/tlaplus/Examples")
+    add("--industry", type=Path, metavar="DIR", help="has checkouts of the repositories that the ports name")
     add("--logs", type=Path, metavar="DIR", help="the folder test_data of Porcupine's repository")
     args = parser.parse_args()
     if not args.into and not args.list:
         parser.error("give --into DIR for the outputs, or --list")
-    for option in ("tlc", "examples", "logs"):
+    for option in _PATH_OPTIONS:
         if (path := getattr(args, option)) and not path.exists():
             parser.error(f"--{option}: {path} does not exist")
     return args
@@ -107,7 +115,7 @@ def _parse_arguments() -> argparse.Namespace:
 
 def _list_missing(part: Part, paths: Mapping[str, Path]) -> list[str]:
     missing = [program for program in part.programs.split() if not shutil.which(program)]
-    options = [option for option in ("tlc", "examples", "logs") if f"{{{option}}}" in part.command]
+    options = [option for option in _PATH_OPTIONS if f"{{{option}}}" in part.command]
     missing += [f"--{option}" for option in options if option not in paths]
     return missing
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,7 +12,7 @@ from typing import Final
 from benchmarks.explore.comparison import Checker, SearchStats
 from benchmarks.explore.peers import tlc
 from benchmarks.process import BenchmarkError
-from benchmarks.specifications.suite import Case, Size
+from benchmarks.specifications.suite import OWN_MODULES, Case, Size
 
 DSCHECK: Final = (sys.executable, "-c", "from dscheck.cli import main; main()")
 """What the installed script does."""
@@ -36,8 +37,12 @@ def parse_dscheck(printed: str) -> SearchStats:
     )
 
 
-def build_tlc(case: Case, size: Size, jar: Path, examples: Path, folder: Path) -> Checker:
-    command = build_tlc_command(jar, case.locate_module(examples), case.configure(**size.params), folder)
+def build_tlc(case: Case, size: Size, jar: Path, module: Path, folder: Path) -> Checker:
+    if case.wrapper:
+        # TLC looks for an extended module beside the one that it checks.
+        shutil.copy(module, folder)
+        module = Path(shutil.copy(OWN_MODULES / case.wrapper, folder))
+    command = build_tlc_command(jar, module, case.configure(**size.params), folder)
     return Checker(tlc.NAME, command, parse_tlc)
 
 

@@ -1,6 +1,7 @@
 """The pairs of a Python model and a TLA+ module, with their sizes and TLC's configurations.
 
-The published modules are those of https://github.com/tlaplus/Examples at commit 32a32c7b0b97.
+The examples are those of https://github.com/tlaplus/Examples at commit 32a32c7b0b97. The port of each
+industry specification names its repository and commit.
 """
 
 from __future__ import annotations
@@ -9,14 +10,22 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from itertools import combinations
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal
 
 _FOLDER: Final = Path(__file__).resolve().parent
+OWN_MODULES: Final = _FOLDER / "tla"
+
+
+@dataclass(frozen=True)
+class Checkouts:
+    examples: Path
+    industry: Path | None
+    """A folder with a checkout of each repository, under the name of that repository."""
 
 
 @dataclass(frozen=True)
 class Size:
-    params: Mapping[str, int]
+    params: Mapping[str, int | str]
     states: int
     """The number of distinct states that TLC finds, without symmetry."""
 
@@ -25,19 +34,24 @@ class Size:
 class Case:
     name: str
     module: str
-    """The TLA+ file: in the checkout's `specifications` if it is published, and otherwise in `tla`."""
+    """The TLA+ file, relative to the folder of its origin."""
     configure: Callable[..., str]
     """Takes the model's parameters, and returns TLC's configuration."""
     full: Size
     small: Size
-    is_published: bool = True
+    origin: Literal["examples", "industry", "own"] = "examples"
+    wrapper: str | None = None
+    """A file in `tla` that extends the module with the definitions that its configuration needs."""
 
     @property
     def model(self) -> Path:
         return _FOLDER / "models" / f"{self.name}.py"
 
-    def locate_module(self, examples: Path) -> Path:
-        return (examples / "specifications" if self.is_published else _FOLDER / "tla") / self.module
+    def locate_module(self, checkouts: Checkouts) -> Path | None:
+        """Return None if the module's repository was not given."""
+        folders = {"examples": checkouts.examples / "specifications", "industry": checkouts.industry}
+        folder = folders.get(self.origin, OWN_MODULES)
+        return folder / self.module if folder else None
 
 
 def _format_set(elements: Iterable[object]) -> str:
@@ -148,6 +162,50 @@ def _configure_acp_nb(n: int) -> str:
     """
 
 
+def _configure_raft_bag(servers: int, values: int, max_elections: int, max_restarts: int) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Server = {_format_model_values("n", servers)} Value = {_format_model_values("v", values)}
+            MaxElections = {max_elections} MaxRestarts = {max_restarts} Nil = Nil
+            Follower = Follower Candidate = Candidate Leader = Leader
+            RequestVoteRequest = RequestVoteRequest RequestVoteResponse = RequestVoteResponse
+            AppendEntriesRequest = AppendEntriesRequest AppendEntriesResponse = AppendEntriesResponse
+            EqualTerm = EqualTerm LessOrEqualTerm = LessOrEqualTerm
+        INVARIANTS LeaderHasAllAckedValues NoLogDivergence
+    """
+
+
+def _configure_zen_with_terms(
+    nodes: int, values: int, max_term: int, max_version: int, max_initial_version: int, max_messages: int
+) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Nodes = {_format_model_values("n", nodes)} Values = {_format_model_values("v", values)}
+            MaxTerm = {max_term} MaxVersion = {max_version} MaxInitialVersion = {max_initial_version}
+            MaxMessages = {max_messages} Join = Join Commit = Commit
+            PublishRequest = PublishRequest PublishResponse = PublishResponse
+            Terms <- MCTerms Versions <- MCVersions InitialVersions <- MCInitialVersions
+        CONSTRAINT MCConstraint
+        INVARIANTS OneMasterPerTerm LogMatching SingleNodeInvariant P2bInvariant
+            CommittedValuesDescendantsFromCommittedValues CommittedValuesDescendantsFromInitialValue
+            DescendantRelationIsStrictlyOrdered DescendantRelationIsTransitive
+            NewerOpsBasedOnOlderCommittedOps CommitHasQuorumVsPreviousCommittedConfiguration
+    """
+
+
+def _configure_distributed_transaction(pessimistic: str, optimistic: str) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Pessimistic <- Clients_{pessimistic.replace(",", "_")}
+            Optimistic <- Clients_{optimistic.replace(",", "_")}
+            KEY <- MCKeys OPTIMISTIC_CLIENT <- MCOptimistic PESSIMISTIC_CLIENT <- MCPessimistic
+            CLIENT_READ_KEY <- MCRead CLIENT_WRITE_KEY <- MCWrite CLIENT_PRIMARY <- MCPrimary
+        INVARIANTS TypeOK UniqueCommitOrAbort CommitConsistency AbortConsistency WriteConsistency
+            UniqueLockOrWrite UniqueWrite MsgTsConsistency
+            OptimisticReadSnapshotIsolation PessimisticReadSnapshotIsolation
+    """
+
+
 def _configure_isr(max_version: int) -> str:
     return f"INIT Init NEXT Next CONSTANTS MaxVersion = {max_version} MaxOffset = 2 INVARIANT Holds"
 
@@ -155,6 +213,9 @@ def _configure_isr(max_version: int) -> str:
 def _configure_jobs() -> str:
     return "INIT Init NEXT Next INVARIANT Holds"
 
+
+_RAFT: Final = {"servers": 2, "values": 1, "max_restarts": 1}
+_ZEN: Final = {"nodes": 2, "values": 1, "max_version": 2, "max_initial_version": 0}
 
 CASES: Final = (
     Case(
@@ -228,12 +289,38 @@ CASES: Final = (
         small=Size({"n": 2}, 4_284),
     ),
     Case(
+        "raft_bag",
+        "raft-tlaplus/specifications/standard-raft/Raft.tla",
+        _configure_raft_bag,
+        full=Size({**_RAFT, "max_elections": 3}, 508_770),
+        small=Size({**_RAFT, "max_elections": 2}, 12_394),
+        origin="industry",
+    ),
+    Case(
+        "zen_with_terms",
+        "elasticsearch-formal-models/ZenWithTerms/tla/ZenWithTerms.tla",
+        _configure_zen_with_terms,
+        full=Size({**_ZEN, "max_term": 2, "max_messages": 9}, 147_245),
+        small=Size({**_ZEN, "max_term": 1, "max_messages": 8}, 7_963),
+        origin="industry",
+        wrapper="MCZen.tla",
+    ),
+    Case(
+        "distributed_transaction",
+        "tla-plus/DistributedTransaction/DistributedTransaction.tla",
+        _configure_distributed_transaction,
+        full=Size({"pessimistic": "13,2", "optimistic": "12"}, 109_977),
+        small=Size({"pessimistic": "12", "optimistic": "12"}, 1_722),
+        origin="industry",
+        wrapper="MCTransaction.tla",
+    ),
+    Case(
         "lists_of_dicts",
         "Isr.tla",
         _configure_isr,
         full=Size({"max_version": 5}, 721_784),
         small=Size({"max_version": 2}, 4_088),
-        is_published=False,
+        origin="own",
     ),
-    Case("jobs", "Jobs.tla", _configure_jobs, Size({}, 186_624), Size({}, 186_624), is_published=False),
+    Case("jobs", "Jobs.tla", _configure_jobs, Size({}, 186_624), Size({}, 186_624), origin="own"),
 )
