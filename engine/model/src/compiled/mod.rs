@@ -9,6 +9,14 @@
 //! self.log[7]                      an IndexError, so a `Fallback`: CPython makes this run
 //! ```
 //!
+//! These difficult parts of Python are not imitated:
+//!
+//! * Any exception ends the compiled run.
+//! * CPython computes each operation on floats, large integers and strings, and the result is cached.
+//! * `in_flight` reads only the messages of its classes and destination. The run ends if it uses the result
+//!   after sending a message of such a class.
+//! * `is` is decided only for unique objects, such as nodes, and for unequal values.
+//!
 //! A run only reads the `Program`, so threads can share that. What it adds, such as a new value, it returns
 //! as a *draft*. One thread then adds the drafts in the order of the runs, which keeps all numbers the same
 //! for any number of threads.

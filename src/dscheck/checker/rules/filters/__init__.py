@@ -2,6 +2,10 @@
 
 In ``[m for m in self.sent if m[0] == kind]``, a member of another kind has no effect, so the footprint need
 not say whether it is present. The model's code still runs unchanged, on the elements that are not skipped.
+An element is kept if the test raises or cannot be decided, or if the source is not that of the running code.
+
+The footprint observes the group of elements that pass, which new ones join. Symmetry reduction must map these
+groups onto each other, so a filter never uses the order of nodes or strings.
 
     loops.py        iterates over the elements that pass; a tracked run starts here
     source.py       finds the running loop in the source text, and its test: `m[0] == kind`
