@@ -444,6 +444,82 @@ CASES = {
         a = self.all(Cell); a.clear(); len(self.all(Cell)) ¦ self.cells[0].peers == self.cells[1:]
         self.nested[0].append(i) ¦ self.nested[1].put(i) ¦ self.grid[1] += ys ¦ self.grid.reverse()
     """,
+    "counters": """
+        c = Counter(xs); c.update(d); dict(c) ¦ c = Counter(d); c.subtract(xs); dict(c)
+        c = Counter(d); c.subtract(e); dict(c) ¦ c = Counter(); c.update(e); dict(c)
+        c = Counter(xs); c.update(c); dict(c) ¦ c = Counter(xs); c.subtract(c); dict(c)
+        c = Counter([1]); c.update(v); dict(c) ¦ c = Counter([1]); c.subtract(v); dict(c)
+        c = Counter(); c.update(s); dict(c) ¦ c = Counter(d); c.update(c.values()); dict(c)
+        c = Counter(d); c.update(iter(c)); dict(c)
+        c = Counter(xs); c.update(COUNTS); c.update(ORDERED); c.subtract(DEFAULTS); dict(c)
+        c = Counter(xs); c.update(d, a=1); dict(c) ¦ c = Counter(); c.update(self.scores); dict(c)
+        dict(Counter(ORDERED)) ¦ Counter(d).total() ¦ Counter(e).total() ¦ Counter({0: edge, 1: j}).total()
+        Counter({0: v}).total() ¦ list(Counter(d).elements()) ¦ list(Counter(e).elements())
+        list(Counter(s).elements()) ¦ c = Counter(xs); a = c.elements(); c[1] += 1; list(a)
+        a = Counter(xs).elements(); list(a), list(a)
+        c = Counter(d); a = c.copy(); a[7] += 1; dict(a), dict(c), type(a) is Counter
+        c = Counter(d); c[1] += 1; dict(c) ¦ dict(Counter(d) + Counter(xs)) ¦ dict(Counter(xs) + Counter(d))
+        dict(Counter(d) - Counter(xs)) ¦ dict(Counter(e) + COUNTS) ¦ dict(Counter(xs) - Counter(d))
+        dict(Counter(d) - Counter(e)) ¦ dict(Counter({0: edge}) + Counter({0: j}))
+        dict(Counter({0: edge}) - Counter({0: j})) ¦ dict(Counter({1: v}) + Counter([1]))
+        (Counter(xs) + Counter())[9] ¦ c = a = Counter(d); c += Counter(xs); dict(a)
+        c = a = Counter(xs); c -= Counter(d); dict(a) ¦ dict(Counter(xs) + d)
+        c = Counter(d); c += c; dict(c) ¦ c = Counter(d); c -= c; dict(c) ¦ c = Counter(xs); c += d; dict(c)
+        dict(d + Counter(xs)) ¦ c = Counter(d); a = c.keys(); c -= Counter(xs); list(a) ¦ d.total()
+        d.subtract(xs) ¦ d.elements() ¦ c = Counter(xs); a = iter(c); c -= Counter(ys); list(a)
+        list(Counter({x: 1 for x in s})) ¦ list(Counter(s) + Counter(z)) ¦ list(Counter(s).copy())
+        c = COUNTS; c = c + Counter(xs); dict(c), dict(COUNTS) ¦ self.counts += Counter(xs)
+        self.counts -= Counter(xs) ¦ self.counts.subtract(ys)
+        self.counts.update(x for x in xs if self.counts[x] < 2); self.counts.total()
+        c = Counter(xs)
+        ... for x in c: c += Counter(ys)
+        ... dict(c)
+    """,
+    "additions": """
+        s.update(x + 1 for x in xs if x not in s) ¦ s.update(len(s) for x in xs) ¦ s.update(x + 1 for x in s)
+        s.update(x for x in s) ¦ s.update(x + len(s) for x in z) ¦ s.update([x] for x in xs)
+        s.update(6 // x for x in xs) ¦ s.update(x for x in z if x - 1 not in s) ¦ z.update(x for x in xs)
+        xs.extend(y for y in ys if y not in xs) ¦ xs.extend(len(xs) for y in ys) ¦ xs.extend(x for x in s)
+        xs.extend(x + 1 for x in xs if len(xs) < 7) ¦ xs.extend(6 // y for y in ys) ¦ t.extend(x for x in xs)
+        xs.extend(take(xs, 0) for y in ys) ¦ xs.extend(x for y in ys for x in s) ¦ q.extend(x for x in z)
+        q.extend(sum(q) for y in ys) ¦ q.extend(x for x in q) ¦ q.extend(x for x in q if x > 5)
+        a = deque(xs, maxlen=2); a.extend(y for y in ys); list(a) ¦ self.recent.extend(y for y in ys)
+        c = Counter(xs); c.update(y for y in ys if c[y] < 2); dict(c)
+        c = Counter(xs); c.update(x for x in c); dict(c)
+        c = Counter(xs); c.update(x + 1 for x in c); dict(c) ¦ c = Counter(); c.update(x for x in s); dict(c)
+        c = Counter(e); c.update(len(c) for y in ys); dict(c) ¦ d.update((y, len(d)) for y in ys)
+        self.members.update(x + 1 for x in xs if x not in self.members) ¦ STEPS.extend(x for x in ())
+        self.grid[1].extend(x for x in self.members) ¦ self.colors.update(x for x in Color if not self.colors)
+        a = (x for x in xs); xs.extend(y for y in ys); list(a) ¦ xs.extend(choose([y, 7]) for y in ys)
+    """,
+    "attributes": """
+        hasattr(v, 'x'), hasattr(v, 'major'), hasattr(v, 'items'), hasattr(v, 'missing') ¦ hasattr(v, 'flip')
+        getattr(Point(i), 'z', j), getattr(Point(i), 'y', j), getattr(Point(i), 'total', j)
+        getattr(HighRank(i), 'is_first', j), getattr(Box(i), 'size', j), getattr(Box(i), 'major', j)
+        hasattr(Point(i), 'count'), hasattr(Rank(i), 'count') ¦ hasattr(Rank(i), 'mro') ¦ hasattr(Rank, 'x')
+        hasattr(Point(i), '_fields'), hasattr(Rank(i), '_fields') ¦ getattr(Named(), 'third', j)
+        getattr(Scaled(i), 'factor', j) ¦ a = Box(); a.extra = i; getattr(a, 'extra', 9)
+        getattr(Ping(value=j), 'value', 9), getattr(Ping(value=j), 'volume', 9)
+        hasattr(LoudPing(value=j), 'value'), hasattr(Pong(entries=xs), 'entries') ¦ getattr(Rank(i), text, 9)
+        getattr(self.cells[0], 'number', 9), getattr(self.cells[0], 'term', 9), hasattr(self.cells[0], 'x')
+        getattr(Doubled(i), 'double', 9) ¦ getattr(Doubled(i), 'broken', 9) ¦ hasattr(Doubled(i), 'broken')
+        getattr(Lenient(i), 'anything', 9) ¦ getattr(Intercepting(i), 'alias', 9) ¦ hasattr(Rank(i), i)
+        hasattr(Ping(value=j), 'src')
+    """,
+    "generators": """
+        k = i; a = sum(x * k for x in xs); k = j; a, all(x > k for x in xs), any(x == k for x in xs)
+        k = i; a = list((x + k for y in ys) for x in xs); k = j; [list(one) for one in a]
+        k = i; a = max((x + k for x in xs), default=(k := j)); a ¦ k = i; sum((k for x in xs), start=(k := j))
+        k = i; sorted((x * k for x in xs), reverse=(k := j) > 0) ¦ k = 0; sum((k := k + x) for x in xs), k
+        k = i; a = (x + k for x in xs); k = j; sum(y for y in a) ¦ [f() for f in list(lambda: x for x in xs)]
+        list(iter_above(xs, j)) ¦ list(iter_above(s, j)) ¦ sum(iter_above(d, j)) ¦ list(iter_above(v, 0))
+        a = iter_above(xs, j); xs.append(5); list(a) ¦ a = iter_above(xs, j); next(a, None), list(a), list(a)
+        a = iter_above(v, 0); 1 ¦ list(iter_sums(xs, ys)) ¦ any(iter_quotients(xs)) ¦ list(iter_quotients(xs))
+        a = Box(0, xs); c = iter_items(a); a.items = ys; list(c) ¦ list(iter_items(Box(0, xs)))
+        list(iter_last_row(rows)) ¦ a = iter_last_row(rows); len(rows)
+        a = iter_last_row(rows); k = len(rows); k, list(a) ¦ a = iter_chosen(rows); 1
+        a = iter(xs); c = iter_above(a, 0); next(a, None), list(c) ¦ xs.extend(iter_above(ys, len(xs)))
+    """,
     "lookalikes": """
         Vector(i) + Vector(1) ¦ bool(Vector(i)) ¦ sum([Vector(i)], Vector(1)) ¦ Tally(i).count, Tally(i).index
         Clamped(i) ¦ Clamped(1)._replace(count=i) ¦ Backwards(i) < Backwards(1) ¦ bool(Backwards(i))

@@ -59,7 +59,10 @@ OPERATIONS = {
         sum(`bag[int]`) ¦ sum(`bag[bool]`, `int`) ¦ sum(`int; $x:H` for $x in `bag[H]`)
         `seq[T]`.count(`T`) ¦ `deque[T]`.count(`T`) ¦ (lambda $x: [*`iter[T]`, $x].index($x))(`T`)
         `Point`.x ¦ `Point`[1] ¦ `Point`.total ¦ `Rank`.major ¦ getattr(`Rank`, 'minor')
-        ? getattr(`Point`, 'z', `int`) ¦ Rank.weigh(`int`) ¦ `Rank`.weigh(minor=`int`, major=`int`)
+        getattr(`Point`, 'z', `int`) ¦ Rank.weigh(`int`) ¦ `Rank`.weigh(minor=`int`, major=`int`)
+        getattr(`Rank`, 'minor', `int`) ¦ Counter(`bag[H]`).total() ¦ sum(iter_above(`bag[int]`, `int`))
+        (Counter(`iter[H]`) - Counter(`iter[H]`))[`H`] ¦ sum(Counter(`iter[int]`).elements())
+        (Counter(`iter[H]`) + Counter(`iter[H]`)).total() ¦ sum(iter_sums(`seq[int]`, `seq[int]`))
         `Box`.count ¦ `Box`.size ¦ Interval(`int`, `int`).width ¦ Interval(high=`int`, low=`int`).low
         `Cell`.term ¦ `Cell`.number ¦ `Cell`.weigh() ¦ `Cell`.weigh(extra=`int`) ¦ `Cell`.FACTOR
         mix(`int`) ¦ mix(`int`, d=`int`, c=`int`) ¦ mix(`int`, *`iter[int]`) ¦ mix(*`Point`, `int`, `int`)
@@ -87,6 +90,7 @@ OPERATIONS = {
         isinstance(`T`, int) ¦ isinstance(`T`, (tuple, str, Rank)) ¦ isinstance(`T`, list | set | None)
         type(`H`) is type(`H`) ¦ type(`int`) is bool ¦ `Rank`.is_first ¦ `Cell`.is_fresh ¦ `Cell`.up
         Interval(`int`, `int`) < Interval(`int`, `int`) ¦ ? Tagged(`int`, `str`) == Tagged(`int`, `str`)
+        hasattr(`Point`, 'major') ¦ hasattr(`Rank`, 'major') ¦ hasattr(`Box`, 'size')
         self.is_majority(`set[Cell]`, Cell) ¦ `str`.startswith(`str`) ¦ `str` == Word.A
     """,
     "str": """

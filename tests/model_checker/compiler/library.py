@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum, StrEnum
 from typing import NamedTuple
 
-from dscheck import Message, Node, var, volatile
+from dscheck import Message, Node, choose, var, volatile
 
 
 class Color(Enum):
@@ -180,6 +180,41 @@ def find(items, test, default):
         if test(item):
             return item
     return default
+
+
+def iter_above(items, limit):
+    for item in items:
+        if item <= limit:
+            continue
+        yield item
+
+
+def iter_sums(firsts, seconds):
+    for first in firsts:
+        for second in seconds:
+            total = first + second
+            if total:
+                yield total
+
+
+def iter_quotients(items):
+    yield from (6 // item for item in items)
+
+
+def iter_items(box):
+    for item in box.items:
+        yield item + box.count
+
+
+def iter_last_row(rows):
+    """It takes the row only when its first item is requested."""
+    for item in take(rows, []):
+        yield item + 1
+
+
+def iter_chosen(rows):
+    for item in choose(rows):
+        yield item + 1
 
 
 def mix(a, b=2, /, c=3, *rest, d=5):

@@ -15,6 +15,7 @@ CHANGES = {
         ? $p *= `int` % 3 ¦ $p.clear() ¦ $p[`index`:`index`] = `iter[T]` ¦ del $p[`index`:`index`:`step`]
         ? $p[::2] = [`T`] * len($p[::2]) ¦ $p[:] = `iter[T]` ¦ `$a:list[T]` = $p; $a += [`T`]
         `$a:list[T]` = $p[:]; $p.append(`T`) ¦ $p[:] = sorted($p, key=`fn[T,K]`)
+        $p.extend($x for $x in list(`seq[T]`) if $x not in $p)
         if $p: $p[`int` % len($p)] = `T`
         if $p: del $p[-1 - `int` % len($p)]
         if $p: $p[0], $p[-1] = $p[-1], $p[0]
@@ -45,6 +46,7 @@ CHANGES = {
         $p.intersection_update(`seq[H]`) ¦ ? $p.symmetric_difference_update(`seq[H]`) ¦ $p = set(`bag[H]`)
         `$a:set[H]` = $p; $a |= {`H`} ¦ `$a:set[H]` = $p; $p = $p - {`H`}
         if ($x := `H`) in $p: $p.remove($x)
+        $p.update($x for $x in list(`iter[H]`) if len($p) < 3)
         if len($p) == 1: log.append($p.pop())
     """,
     "dict[H,T]": """
@@ -75,6 +77,9 @@ STATEMENTS = """
     self.queues[`Color`] = list(`iter[int]`) ¦ self.rows.append(list(`iter[int]`)) ¦ self.rows.reverse()
     self.index.setdefault(`str`, set()).add(`int` + 0) ¦ self.box = deepcopy(`Box`) ¦ `Cell`.term = `small`
     `Cell`.journal.append(`int`) ¦ `Cell`.heard.add(`Cell`) ¦ `Cell`.term += `int`
+    $x = Counter(`iter[H]`); $x.update(`iter[H]`); $x.subtract(`iter[H]`); log.append(list($x.items()))
+    $x = Counter(`iter[H]`); $x += Counter(`iter[H]`); $x -= Counter(`iter[H]`); log.append(list($x.items()))
+    $x = Counter(); $x.update($y for $y in `iter[H]` if $x[$y] < 2); log.append(list($x.copy().items()))
     require(len(`seq[T]`) or `bool` or `bool`) ¦ assert `bool` or self.size, `str`
     if `T`:
     ...     `block`

@@ -9,6 +9,17 @@ from model_checker.compiler.edge_models import build_model, build_rule_model, li
 from model_checker.compiler.edges import CASES, RULES
 from model_checker.compiler.writer import split_templates
 
+ALWAYS_COMPILED = """
+    c = Counter(d); c.update(xs); c.subtract(d); c.update(Counter(xs)); dict(c.copy()), c.total()
+    list(Counter(d).elements()) ¦ dict(Counter(d) + Counter(xs)), dict(Counter(xs) - Counter(d))
+    c = a = Counter(d); c += Counter(xs); c -= Counter([1]); dict(a)
+    s.update(x + 1 for x in xs if x not in s) ¦ xs.extend(y for y in ys if y not in xs)
+    c = Counter(xs); c.update(y for y in ys if c[y] < 2); dict(c)
+    getattr(Point(j), 'z', 9), getattr(Rank(j), 'major', 9), hasattr(Box(j), 'size'), hasattr(Rank(j), 'x')
+    k = 1; a = sum(x * k for x in xs), all(x > k for x in xs), any(x == k for x in xs); k = 2; a
+    list(iter_above(xs, j)), sum(iter_sums(xs, xs))
+"""
+
 
 def assert_agreement(cases: list[str], modes: tuple[str, ...], *, in_variables: bool = False) -> None:
     comparison = compare(build_model(cases, in_variables=in_variables), modes)
@@ -21,6 +32,13 @@ def assert_agreement(cases: list[str], modes: tuple[str, ...], *, in_variables: 
 def test_a_sample_of_the_cases():
     groups = [group for group in CASES if group != "lookalikes"]  # few of those are compiled
     assert_agreement([case for group in groups for case in list_cases(group)[3::8]], ("check",))
+
+
+@pytest.mark.slow
+def test_the_usual_operations_on_bags_need_no_fallback():
+    comparison = compare(build_model(split_templates(ALWAYS_COMPILED), in_variables=False), ("check",))
+    assert (comparison.differences, comparison.fallbacks) == ([], {})
+    assert all(comparison.compiled_runs[f"case_{n}"] for n in range(len(split_templates(ALWAYS_COMPILED))))
 
 
 @pytest.mark.slow

@@ -105,6 +105,36 @@ class Tagged:
     tag: str = field(default="", compare=False)
 
 
+@dataclass
+class Doubled:
+    number: int
+
+    def __post_init__(self):
+        self.double = 2 * self.number
+
+    @property
+    def broken(self):
+        return self.missing
+
+
+@dataclass(frozen=True)
+class Lenient:
+    number: int
+
+    def __getattr__(self, name):
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return self.number
+
+
+@dataclass(frozen=True)
+class Intercepting:
+    number: int
+
+    def __getattribute__(self, name):
+        return super().__getattribute__("number" if name == "alias" else name)
+
+
 class Switch(Enum):
     OFF = 0
     ON = 1
