@@ -75,6 +75,39 @@ _HANDLER = """
     def on_note(self, p: Peer, m: Note):
         require(m.n != p.level)
 """
+_HELPERS = """
+    def iter_pending(self, p):
+        for m in MEMBERS:
+            if TEST:
+                yield m
+
+    def iter_others(self, p):
+        for m in MEMBERS:
+            if TEST:
+                continue
+            sender = m.dst
+            if sender.level <= m.n:
+                yield m
+
+    def iter_of_kind(self, p, kind):
+        yield from (m for m in MEMBERS if m.kind == kind)
+
+    def collect(self, p):
+        least = p.level
+        found = []
+        for m in MEMBERS:
+            if m.n >= least and TEST:
+                found.append(m)
+        return found
+
+    def collect_older(self, p):
+        found: list = []
+        for k in MEMBERS:
+            for m in MEMBERS:
+                if m.n < k.n:
+                    found.append(m)
+        return found
+"""
 _LIVENESS = """
     @leads_to
     def settles(self, p: Peer):
@@ -199,6 +232,37 @@ _GRAMMAR = {
     "FAIRNESS": ["True", "True", "False", "'strong'"],
     "NETWORK": ["'set'", "'set'", "'persistent'", "'bag'", "'fifo'"],
 }
+_IDIOMS = {
+    "TEST": [
+        *("isinstance(m, Note | int) and m.n", "isinstance(m, str | int) or m.n == 1"),
+        *("getattr(m, 'term', 1) > m.n", "hasattr(m, 'n') and m.n < 2", "type(m) is Note and m.n > 0"),
+    ],
+    "OPTIONS": [
+        *("list(self.iter_pending(p))", "self.iter_pending(p)", "self.iter_others(p)"),
+        *("self.iter_of_kind(p, 'ask')", "self.collect(p)", "self.collect(p)", "self.collect_older(p)"),
+        *("filter(lambda m: TEST, OPTIONS)", "list(filter(None, MEMBERS))", "map(lambda m: m, OPTIONS)"),
+        *("list(filter(lambda m: TEST, MEMBERS))", "[m for m in self.iter_pending(p) if TEST]"),
+    ],
+    "CHOICE": [
+        "n = choose(list(map(lambda m: m.n, OPTIONS)))\nm = make_note(p, n)",
+        "later = self.iter_pending(p)\np.level = 1 - p.level\nm = choose(list(later))",
+        "later = self.iter_pending(p)\nif self.has_room(p):\n    self.put(p, p, 2)\nm = choose(later)",
+        "k = choose(OPTIONS)\nm = max([m for m in MEMBERS if m.dst is k.dst], key=lambda m: m.n)",
+    ],
+    "CLAIM": [
+        "return all(map(lambda m: FACT, OPTIONS))",
+        "return not any(filter(lambda m: not FACT, MEMBERS))",
+        "for m in self.iter_pending(p):\n    assert FACT\nreturn True",
+    ],
+}
+_COUNTED_MEMBERS = [
+    "[m for m, c in POOL.items() if c > 0 and m.kind == 'ask']",
+    "[m for m, c in POOL.items() if c and m.dst is p]",
+    "[m for m, c in POOL.items() if not (c < 2 or m.n == 1)]",
+    "[m for m, c in POOL.items() if c > 1 or m.n == p.level]",
+]
+FIRST_WITH_IDIOMS = 1000
+"""From this seed on, models also have helpers with loops, `filter`, `map`, and tests of counts."""
 _RISKS = ("6 // (3 - m.n - m.dst.level) > 2", "(1, 0, 1)[m.n + p.level]")
 """Tests that raise for some members. A model has at most one, so all its exceptions are of one class."""
 
@@ -222,6 +286,13 @@ def generate(seed: int) -> Program:
         "RISK": [rng.choice(_RISKS) if rng.random() < 0.3 else "m.n + p.level > 1"],
         "LIMIT": ["3" if rng.random() < 0.25 else "4"],
     }
+    has_idioms = seed >= FIRST_WITH_IDIOMS
+    if has_idioms:
+        grammar |= {word: grammar[word] + forms for word, forms in _IDIOMS.items()}
+        if holder in (_BAG, _COUNTER, _DICT):
+            grammar["MEMBERS"] = holder.members + _COUNTED_MEMBERS
+        if holder is _COUNTER:
+            holder = holder._replace(put="POOL.update([m])")
     if is_network:  # a variable cannot hold a message in flight
         grammar["EFFECT"] = [effect for effect in grammar["EFFECT"] if "lost" not in effect]
         grammar["CHOICE"] = [choice for choice in grammar["CHOICE"] if "make_note" not in choice]
@@ -247,6 +318,7 @@ def generate(seed: int) -> Program:
         capacity=2 if is_per_peer else rng.choice([2, 3, 3]),
     )
     source += _HANDLER if is_network else ""
+    source += _HELPERS if has_idioms else ""
     for number in range(rng.randint(1, 2)):
         source += write_method("action(fair=FAIRNESS)", f"handle_{number}", "CHOICE\nEFFECT")
     for number in range(rng.randint(1, 2)):

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import pytest
 
 from model_checker.members.comparison import MODES, Comparison
+from model_checker.members.generator import FIRST_WITH_IDIOMS
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +51,7 @@ def test_each_mode_agrees_with_plain_searches(mode, seed):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("first", range(0, 5 * BATCH, BATCH))
+@pytest.mark.parametrize("first", [*range(0, 5 * BATCH, BATCH), FIRST_WITH_IDIOMS, FIRST_WITH_IDIOMS + BATCH])
 def test_many_models_agree_with_plain_searches(first):
     with_action = with_invariant = 0
     for seed in range(first, first + BATCH):
