@@ -201,3 +201,21 @@ def test_a_use_that_depends_on_the_order_is_found(body):
     comparison = Comparison(write_model(body), depends_only_on_contents=False)
     assert comparison.expected.verdict != "holds"
     assert comparison.compare("default") == []
+
+
+@pytest.mark.sampled(ci=3)
+@pytest.mark.parametrize(
+    "body",
+    [
+        "s = set()\ns.update(m for m in bag if not s)\nreturn s",
+        "s = set()\ns.update(filter(lambda m: not s, bag))\nreturn s",
+        "s = set()\ns.update(map(lambda m: (m, len(s)), bag))\nreturn s",
+        "xs = []\nxs.extend(m for m in bag if not xs)\nreturn set(xs)",
+        "xs = []\nxs += (m for m in bag if not xs)\nreturn set(xs)",
+        "s = set(NOTES)\ns.difference_update(m for m in bag if len(s) == 3)\nreturn s",
+    ],
+)
+def test_an_iterator_may_read_the_container_that_it_updates(body):
+    comparison = Comparison(write_model(body), depends_only_on_contents=False)
+    assert comparison.expected.verdict == "violated"
+    assert comparison.compare("default") == []
