@@ -213,6 +213,11 @@ def test_a_use_that_depends_on_the_order_is_found(body):
         "xs = []\nxs.extend(m for m in bag if not xs)\nreturn set(xs)",
         "xs = []\nxs += (m for m in bag if not xs)\nreturn set(xs)",
         "s = set(NOTES)\ns.difference_update(m for m in bag if len(s) == 3)\nreturn s",
+        "d = {}\nd.update((m, len(d)) for m in bag)\nreturn set(d.items())",
+        "d = {}\nd |= ((m, len(d)) for m in bag)\nreturn set(d.items())",
+        "c = Counter()\nc.update(m for m in bag if not c)\nreturn set(c)",
+        "c = Counter()\nc.subtract(m for m in bag if not c)\nreturn set(c)",
+        "s = set()\nmin((m for m in bag if not s), key=lambda m: (s.add(m), m), default=0)\nreturn s",
     ],
 )
 def test_an_iterator_may_read_the_container_that_it_updates(body):

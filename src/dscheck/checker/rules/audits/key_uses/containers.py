@@ -28,6 +28,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
 )
 
 _VIEWS: Final[dict[str, type]] = {"keys": KeysView, "values": ValuesView, "items": ItemsView}
+_APPLY_EACH_ITEM: Final = ("update", "difference_update", "subtract", "extend")
 _OF_STRINGS: Final = {
     **dict.fromkeys(("startswith", "endswith", "isdigit"), BOOL),
     **dict.fromkeys(("join", "lower", "upper", "strip", "replace", "removeprefix", "removesuffix"), STR),
@@ -40,6 +41,8 @@ def call_method(code: Expressions, receiver: Summary, name: str, call: Call) -> 
         raise UnknownUseError
     if name == "sort" and "key" in call.keywords:
         heap.compare(code.call(call.keywords["key"], Call(call.node, [heap.read(receiver)])))
+    if name in _APPLY_EACH_ITEM:
+        heap.note_change_between_items(receiver, unite(call.arguments))
     if name == "clear":
         heap.write(receiver, Part.ANY, NOTHING, name)
         heap.note_removal(receiver)

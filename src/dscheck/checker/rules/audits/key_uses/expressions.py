@@ -337,9 +337,6 @@ class Expressions(ABC):
         counts = unite(heap.read(one) for one in sources | only(counter) if one.cls in DICTS)
         if not counts <= INT:
             raise UnknownUseError
-        heap.observe(
-            frozenset(one for one in sources if one.cls is Iterator)
-        )  # its code may read the counter
         heap.hash(keys := heap.iterate(sources))
         heap.write(counter, Part.ANY, INT, Mode.ORDERED)
         heap.note_insertion(counter, keys, heap.find_orders(sources))

@@ -59,6 +59,8 @@ class Heap:
         self._added: defaultdict[Summary, Parts] = defaultdict(dict)
         self._orders: defaultdict[Hashable, set[str]] = defaultdict(set)
         """By the summary of a container, or by a frame and the name of a local."""
+        self._open_iterators = 0
+        self._used_by_iterators: set[Summary] = set()
 
     # -- creation
 
@@ -155,6 +157,8 @@ class Heap:
         self._access_count += 1
         if self._access_count > _MAX_ACCESSES:
             raise UnknownUseError
+        if self._open_iterators:
+            self._used_by_iterators.add(summary)
         for loop in self.loops:
             mode = access.mode
             if summary.cls in DICTS and loop.is_key(self.frame, key):
@@ -296,6 +300,18 @@ class Heap:
                 self.add_orders((summary, part), loop.orders)
             else:
                 self.observed |= loop.orders
+
+    @contextmanager
+    def inside_iterator(self) -> Iterator[None]:
+        """Enclose the code of an iterator, which really runs between the steps of its consumer."""
+        self._open_iterators += 1
+        yield
+        self._open_iterators -= 1
+
+    def note_change_between_items(self, changed: Summary, iterables: Value) -> None:
+        """As in `taken.update(m for m in bag if not taken)`, an iterator may see the earlier changes."""
+        if changed in self._used_by_iterators:
+            self.observe(frozenset(one for one in iterables if one.cls is Iterator))
 
     def leave_loops(self, way: Exit) -> None:
         for loop in self.loops:

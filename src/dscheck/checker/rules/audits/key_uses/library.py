@@ -105,8 +105,11 @@ def _sort(code: Expressions, function: Any, call: Call) -> Value:
     ranks = items = heap.iterate(iterable)
     has_ties = False
     if key := call.keywords.get("key"):
-        with heap.running(Loop(orders=heap.find_orders(iterable))):
+        with heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
             ranks = code.call(key, Call(_find_keyword(call, "key"), [items]))
+        for summary, accesses in loop.accesses.items():
+            if any(access.is_write for access in accesses):
+                heap.note_change_between_items(summary, iterable)
         has_ties = not all(_keeps_item(one.constant, are_pairs=are_all(iterable, ItemsView)) for one in key)
     elif are_all(iterable, ItemsView):  # the keys differ, so no values are compared
         ranks = unite(heap.get(pair, 0) for pair in items)
@@ -190,7 +193,7 @@ def _apply_to_items(code: Expressions, function: Any, call: Call) -> Value:
         raise UnknownUseError
     heap, (applied, iterable) = code.heap, call.arguments
     heap.observe(frozenset(one for one in iterable if one.cls is Iterator))  # its code runs between the calls
-    with heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
+    with heap.inside_iterator(), heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
         items = heap.iterate(iterable)
         results = code.call(
             applied - NONE if function is filter else applied, Call(call.node.args[0], [items])

@@ -6,7 +6,7 @@ import ast
 import inspect
 from collections import Counter
 from collections.abc import Callable, Hashable, ItemsView, Iterable, Iterator, KeysView, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from functools import lru_cache, partial
 from itertools import takewhile
@@ -488,7 +488,8 @@ class Interpreter(Expressions):
         result = self.heap.create(node, _RESULTS[type(node)])
         names = _find_bound(*(generator.target for generator in node.generators))
         # The names are added after the first iterable, which belongs to the enclosing scope.
-        with self._inside(Scope(self.heap.create(node, Frame), frozenset(), self.scope.function, self.scope)):
+        scope = Scope(self.heap.create(node, Frame), frozenset(), self.scope.function, self.scope)
+        with self._inside(scope), self.heap.inside_iterator() if result.cls is Iterator else nullcontext():
             self._generate(node, node.generators, names, result)
         return only(result)
 
