@@ -3,6 +3,7 @@
 import pytest
 
 from dscheck import Verdict, explore
+from dscheck.checker.rules import system
 from dscheck.checker.rules.audits import dict_order
 from model_checker.plain_python.comparison import Comparison, load_model
 from model_checker.plain_python.order_generator import ROUTES, generate_ordered, write_model
@@ -97,9 +98,18 @@ def test_each_use_of_an_order_is_found(body):
 @pytest.mark.slow
 @pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("route", ROUTES)
-@pytest.mark.parametrize("mode", ["direct", "symbolic", "resume"])
+@pytest.mark.parametrize("mode", ["default", "direct", "symbolic", "resume"])
 def test_an_order_is_followed_to_other_holders(route, mode):
     assert_violation_is_found(write_model("return first(d)", route), mode)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "route", [*ROUTES, ("r.held['z'] = dict(r.held)", "r.held['z']")], ids=lambda route: route[0]
+)
+def test_a_copied_order_is_found_in_a_narrowed_action(route, monkeypatch):
+    monkeypatch.setattr(system, "MIN_NARROWING_COST", 0)
+    assert_violation_is_found(write_model("choose(self.left.held)\nreturn first(d)", route))
 
 
 @pytest.mark.exhaustive

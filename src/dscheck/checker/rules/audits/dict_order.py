@@ -219,6 +219,8 @@ class DictOrderAudit:
             return self._find_uses()
         tracked = {name for name, _ in self._samples} - self.direct_methods
         uses = self._find_uses({name for name in tracked if (name, True) not in self._samples})
+        if uses.may_spread():
+            return self._find_uses()
         if uses.observers and scope.search and scope.expanded and not self._orders.count:
             from dscheck.checker.rules.audits.narrowed_orders import NarrowedOrders
 

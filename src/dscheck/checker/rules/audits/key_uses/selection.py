@@ -74,6 +74,23 @@ class KeyUses:
         """Return those of `labels` that the states must record. The audit's runs may add some."""
         return frozenset(filter(self._is_lost, self.labels))
 
+    def may_spread(self) -> bool:
+        """Return whether a lost order may be copied to a dict for which the search has met only one.
+
+        Runs then do not show who depends on it. They do for the keys of a dict variable.
+        """
+        copies = {copy for _, one in self._uses for copy in one.copies}
+        lost = _close({source for source, _ in copies if self._is_lost(source)}, copies)
+        return any(self._has_other_dicts(target) for source, target in copies if source in lost)
+
+    def _has_other_dicts(self, label: str) -> bool:
+        is_split = label in map(name_holder, self._system.encoding.slots.splits)
+        return is_split or not self._is_dict_variable(label) or bool(self._list_packed(label))
+
+    def _is_dict_variable(self, label: str) -> bool:
+        dicts = (one for one in self._layout.collections if one.empty is not None and not one.has_positions)
+        return label in map(name_holder, dicts)
+
     def _keeps_order(self, label: str) -> bool:
         return self._layout.precision.keeps_order(label)
 
@@ -82,8 +99,7 @@ class KeyUses:
         orders = self._system.encoding.key_orders
         if self._keeps_order(label):
             return False
-        dicts = (one for one in self._layout.collections if one.empty is not None and not one.has_positions)
-        if label in orders.reordered_tables or label in map(name_holder, dicts):
+        if label in orders.reordered_tables or self._is_dict_variable(label):
             return True
         return bool(orders.count) and orders.has_unstable_pair(self._list_packed(label))
 
