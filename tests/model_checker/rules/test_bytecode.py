@@ -15,7 +15,7 @@ import pytest
 from dscheck import DscheckError, HiddenState, ModelError, Verdict, explore, follow, mutate
 from dscheck._compat.bytecode import Access, list_accesses
 from dscheck.checker.catalogue import load_class
-from dscheck.checker.notation.bytecode import outline_code
+from dscheck.checker.notation.bytecode import is_result_iterated, outline_code
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.common import interpreter
 from dscheck.common.jobs import temporary_imports
@@ -374,3 +374,21 @@ def test_a_mutant_whose_operator_is_unknown_is_not_killed(tmp_path):
     for mutant in report.mutants:
         assert mutant.status in (known[mutant.mutation.key], "undecided"), mutant.explanation
     assert report.verdict is not Verdict.HOLDS
+
+
+def test_a_result_is_iterated_only_if_it_goes_straight_to_a_loop():
+    answers = []
+
+    def items():
+        answers.append(is_result_iterated(sys._getframe(1)))
+        return []
+
+    for _ in items():
+        pass
+    _ = [x + 1 for x in items()], {x: -x for x in items()}, sum(x for x in items())
+    assert answers == [interpreter.is_bytecode_known()] * 4
+    answers.clear()
+    for _ in [items()]:
+        pass
+    _ = list(items()), [len(x) for x in [items()]], sum(x for x in sorted(items()))
+    assert answers == [False] * 4

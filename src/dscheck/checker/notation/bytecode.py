@@ -31,6 +31,10 @@ T = TypeVar("T")
 Span = tuple[int | None, ...]
 """The first and last line, and the first and last column, of an expression."""
 
+_COMPREHENSION_PROLOGUE: Final = frozenset(
+    ("LOAD_FAST_AND_CLEAR", "MAKE_CELL", "SWAP", "BUILD_LIST", "BUILD_SET", "BUILD_MAP")
+)
+"""Since Python 3.15, these come between the iterable of an inlined comprehension and its GET_ITER."""
 _MAX_REMEMBERED: Final = 10_000
 _MAX_IMPORT_LEVEL: Final = 4
 """The most dots that a relative import is taken to have, if the bytecode is not known."""
@@ -98,26 +102,36 @@ def _find_running_node(frame: FrameType, advice: str) -> ast.AST:
 @once_per_instruction
 def is_starting_loop(frame: FrameType) -> bool:
     """Return whether the iterator that the frame is creating goes straight to a comprehension or `for`."""
-    if not is_bytecode_known():
-        return False
-    running = _find_running(frame)[0]
-    if running.opname != "CALL":
-        return running.opname == "GET_ITER"
-    # Since Python 3.15, a generator expression creates its first iterator before its own frame is visible.
-    # The visible frame is then in the call of that expression's code, which has the position of its load.
-    has_columns = running.positions is not None and None not in running.positions
-    return has_columns and any(
-        isinstance(one.argval, CodeType)
-        and one.argval.co_name == "<genexpr>"
-        and one.positions == running.positions
-        for one in _list_instructions(frame.f_code)
-    )
+    return is_bytecode_known() and _starts_loop(_find_running(frame)[0], frame.f_code)
 
 
 @once_per_instruction
 def is_result_iterated(frame: FrameType) -> bool:
     """Return whether the result of the frame's current call goes straight to a comprehension or `for`."""
-    return is_bytecode_known() and [one.opname for one in _find_running(frame)[:2]] == ["CALL", "GET_ITER"]
+    if not is_bytecode_known():
+        return False
+    call, *later = _find_running(frame)
+    user = next((one for one in later if one.opname not in _COMPREHENSION_PROLOGUE), None)
+    if call.opname != "CALL" or user is None or not _starts_loop(user, frame.f_code):
+        return False
+    return user is later[0] or (_has_columns(call) and user.positions == call.positions)
+
+
+def _starts_loop(instruction: dis.Instruction, code: CodeType) -> bool:
+    if instruction.opname != "CALL":
+        return instruction.opname == "GET_ITER"
+    # Since Python 3.15, a generator expression creates its first iterator before its own frame is visible.
+    # The visible frame is then in the call of that expression's code, which has the position of its load.
+    return _has_columns(instruction) and any(
+        isinstance(one.argval, CodeType)
+        and one.argval.co_name == "<genexpr>"
+        and one.positions == instruction.positions
+        for one in _list_instructions(code)
+    )
+
+
+def _has_columns(instruction: dis.Instruction) -> bool:
+    return instruction.positions is not None and None not in instruction.positions
 
 
 def find_target_span(frame: FrameType) -> Span | None:
