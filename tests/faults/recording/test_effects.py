@@ -2,6 +2,7 @@
 
 import json
 import socket
+import subprocess
 import sys
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
@@ -191,3 +192,30 @@ def test_requests_of_an_application(tmp_path, method, actions, outcome):
         with pytest.raises(NoEffect if outcome == "fail" else ConnectionError):
             client.run(method)
     assert get_outcome(client) == outcome
+
+
+SWITCHES_THREADS = """
+import sys, threading
+from dscheck.recording.systems.effects import Request
+
+def make_request():
+    with Request("write", module="application"):
+        print(sys.getprofile() is not None)
+
+def run_other_thread(event, _):
+    if event == "sys.setprofile" and other.ident is None:
+        other.start()
+        other.join()
+
+other = threading.Thread(target=make_request)
+sys.addaudithook(run_other_thread)
+make_request()
+"""
+
+
+@pytest.mark.slow
+def test_two_threads_may_begin_a_request_at_once_under_an_audit_hook():
+    done = subprocess.run(
+        [sys.executable, "-c", SWITCHES_THREADS], capture_output=True, text=True, check=True
+    )
+    assert (done.stdout.split(), done.stderr) == (["True", "True"], "")

@@ -79,9 +79,19 @@ class Request:
 def _switch_to(request: Request | None) -> None:
     _thread.request = request
     if sys.getprofile() in (None, _watch):
-        sys.setprofile(_watch if request and not request._has_sent else None)
+        _set_profile(_watch if request and not request._has_sent else None)
     elif request:  # a profiler is running
         request._may_have_written = True
+
+
+def _set_profile(hook: Callable[[FrameType, str, Any], None] | None) -> None:
+    """Python 3.11 refuses this while another thread is in an audit hook for the same call."""
+    while True:
+        try:
+            return sys.setprofile(hook)
+        except RuntimeError as error:
+            if "another profile function" not in str(error):
+                raise
 
 
 def _watch(frame: FrameType, event: str, function: Any) -> None:
@@ -102,7 +112,7 @@ def _watch(frame: FrameType, event: str, function: Any) -> None:
             request._may_have_written = True
         if sends:
             request._has_sent = True
-            sys.setprofile(None)
+            _set_profile(None)
 
 
 def as_request(method: Callable[..., Any], *, is_in_interface: bool) -> Callable[..., Any]:
