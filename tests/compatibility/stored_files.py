@@ -165,6 +165,7 @@ def answer(path: Path, *, audits: bool = True) -> Any:
             case "simulated":
                 node = "counter_node.sh" if "power" in path.name else "echo_node.sh"
                 done = run("replay", path.name, "--", "sh", INPUTS / node)
+                print(done.output, file=sys.stderr)
                 return {"exit_code": done.exit_code, **_host_files(path)}
             case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation" | "table":
                 # Nothing reads these, but their command may replace them.
