@@ -24,6 +24,7 @@ unset PYTHONPATH PYTHONDONTWRITEBYTECODE
 export PIP_QUIET=1
 export DSCHECK_BROWSER=1 DSCHECK_REQUIRE_SYSTEMS=1 # fail instead of skipping if the browser, a server or a compiler is missing
 export DSCHECK_CORPUS=${DSCHECK_CORPUS:-$PWD/../shared/corpus}
+export DSCHECK_STOP_FILE=$scratch/stopping # see tests/support/passes.py
 export CARGO_TARGET_DIR=$workspace/cargo
 PYTHON=$("${PYTHON:-python3}" -c 'import sys; print(sys.executable)')
 python3() { "$PYTHON" "$@"; }
@@ -60,6 +61,7 @@ finish() {
 # After a failure, the steps in the background are interrupted, and report how far they got.
 clean_up() {
     local file
+    touch "$DSCHECK_STOP_FILE"
     for file in "$scratch"/*.pid; do
         [[ -e $file ]] || continue
         if [[ ! -e ${file%.pid}.status ]] && kill -INT -- "-$(<"$file")"; then

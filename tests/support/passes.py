@@ -8,6 +8,10 @@ name is a digest of the inputs (see areas.py), the arguments, and the versions o
 A run with a failure or a crash records nothing. A file that passed may have caused it, and without that file
 the next run would pass. A test that skips for lack of a Python package counts as a failure.
 
+A command that a test runs in this process handles an interrupt itself, and exits with 3. The test would then
+fail or pass for the wrong reason, and the run would go on. So the scripts first create the file
+$DSCHECK_STOP_FILE, and a test that ends after that has no result.
+
 It is meant for the scripts in .ci/, which install the checkout first, and choose another folder if other
 things change, such as the compilers or the servers.
 """
@@ -102,6 +106,8 @@ class Passes:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo) -> Iterator[None]:
         report = yield
+        if os.path.exists(os.environ.get("DSCHECK_STOP_FILE", "")):
+            raise KeyboardInterrupt
         _fail_if_package_is_missing(report)
         if call.when == "teardown":
             modules = sys.modules.keys() - self._seen_modules

@@ -93,6 +93,25 @@ def test_an_interrupted_run_resumes_with_the_unfinished_file(project):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("expected_exit_code", [1, 3])
+def test_a_test_whose_command_takes_the_interrupt_has_no_result(project, monkeypatch, expected_exit_code):
+    monkeypatch.setenv("DSCHECK_STOP_FILE", str(project / "stopping"))
+    text = f"""import pathlib, signal
+def run_command():
+    try:
+        pathlib.Path("stopping").touch()
+        signal.raise_signal(signal.SIGINT)
+    except KeyboardInterrupt:
+        return 3
+def test_interrupted(): assert run_command() == {expected_exit_code}
+"""
+    write_files(project, {"tests/faults/test_other_interrupted.py": text})
+    output = run_pytest(project, ARGUMENTS, exit_code=2)
+    assert list_passed(output) == ["one"]
+    assert "failed" not in output
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "exit_code"),
     [
