@@ -194,7 +194,7 @@ impl Machine<'_> {
     fn count(&mut self, listing: Listing) -> Step {
         let (items, entries) = (self.arrange(listing)?, self.heap.take_vec());
         let counter = self.create_with_default(Missing::Zero, entries);
-        items.iter().try_for_each(|&item| self.count_once(counter, Op::Add, item))?;
+        items.iter().try_for_each(|&item| self.count_once(counter, item))?;
         self.heap.recycle(items);
         Ok(counter)
     }

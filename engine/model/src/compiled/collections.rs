@@ -10,6 +10,9 @@ use super::value::{Kind, Value};
 
 /// CPython searches a larger set or dict faster.
 pub const MAX_MEMBERS: usize = 512;
+/// The number of items that an entry takes: a set has a member, and a dict has a key and its value.
+pub const SET_STRIDE: usize = 1;
+pub const DICT_STRIDE: usize = 2;
 
 /// The positions that a slice or a range selects.
 #[derive(Clone, Copy)]
@@ -54,7 +57,20 @@ impl Machine<'_> {
         })
     }
 
+    /// Returns the position of a key among the items of a dict. Its value is the next item.
+    #[inline]
+    fn find_key(&mut self, dict: Value, key: Value) -> Step<Option<usize>> {
+        self.find_at(dict, key, DICT_STRIDE, 0)
+    }
+
+    #[inline]
+    fn find_in_set(&mut self, set: Value, wanted: Value) -> Step<Option<usize>> {
+        self.find_at(set, wanted, SET_STRIDE, 0)
+    }
+
     /// Returns the position of a member or key among the items, of which every `stride`th is one.
+    ///
+    /// `depth` is the nesting of the comparison that this search is part of.
     #[inline]
     pub fn find_at(
         &mut self,
@@ -118,7 +134,7 @@ impl Machine<'_> {
     #[inline]
     pub fn find_member(&mut self, set: Value, wanted: Value) -> Step<Option<usize>> {
         self.run.is_loosely_equal = false;
-        let found = self.find_at(set, wanted, 1, 0)?;
+        let found = self.find_in_set(set, wanted)?;
         if self.run.is_loosely_equal {
             self.fall_back("a set gets equal members of two classes")
         } else {
@@ -127,7 +143,7 @@ impl Machine<'_> {
     }
 
     pub fn look_up(&mut self, dict: Value, key: Value) -> Step<Option<Value>> {
-        Ok(self.find_at(dict, key, 2, 0)?.map(|position| self.items(dict)[position + 1]))
+        Ok(self.find_key(dict, key)?.map(|position| self.items(dict)[position + 1]))
     }
 
     /// Returns the position of the first equal item of a sequence.
@@ -143,8 +159,8 @@ impl Machine<'_> {
 
     pub fn contains(&mut self, holder: Value, wanted: Value) -> Step<bool> {
         match (self.kind(holder), wanted.as_int()) {
-            (Kind::Set | Kind::FrozenSet, _) => Ok(self.find_at(holder, wanted, 1, 0)?.is_some()),
-            (Kind::Dict, _) => Ok(self.find_at(holder, wanted, 2, 0)?.is_some()),
+            (Kind::Set | Kind::FrozenSet, _) => Ok(self.find_in_set(holder, wanted)?.is_some()),
+            (Kind::Dict, _) => Ok(self.find_key(holder, wanted)?.is_some()),
             (Kind::Keys, _) => self.contains(self.items(holder)[0], wanted),
             (Kind::Range, Some(number)) => {
                 let span = self.span(holder);
@@ -215,7 +231,7 @@ impl Machine<'_> {
 
     pub fn set_item(&mut self, holder: Value, index: Value, value: Value) -> Step<()> {
         match self.kind(holder) {
-            Kind::Dict => match self.find_at(holder, index, 2, 0)? {
+            Kind::Dict => match self.find_key(holder, index)? {
                 Some(position) => {
                     let dict = self.change(holder)?;
                     (dict.items[position + 1], dict.version) = (value, dict.version.wrapping_sub(1));
@@ -235,7 +251,7 @@ impl Machine<'_> {
     pub fn pop_item(&mut self, holder: Value, index: Value) -> Step<Option<Value>> {
         match self.kind(holder) {
             Kind::Dict => {
-                let Some(position) = self.find_at(holder, index, 2, 0)? else {
+                let Some(position) = self.find_key(holder, index)? else {
                     return if self.is_own(holder) { Ok(None) } else { self.change(holder).map(|_| None) };
                 };
                 Ok(self.change(holder)?.items.drain(position..position + 2).next_back())
@@ -311,7 +327,7 @@ impl Machine<'_> {
 
     /// Returns whether the set had the member.
     pub fn remove_member(&mut self, set: Value, member: Value) -> Step<bool> {
-        let found = self.find_at(set, member, 1, 0)?;
+        let found = self.find_in_set(set, member)?;
         let set = self.change(set)?;
         Ok(found.map(|position| set.items.remove(position)).is_some())
     }
@@ -336,7 +352,7 @@ impl Machine<'_> {
             unreachable!("it is on the heap")
         };
         for pair in items.chunks_exact(2) {
-            match self.find_at(dict, pair[0], 2, 0)? {
+            match self.find_key(dict, pair[0])? {
                 Some(position) => self.heap.objects[id as usize].items[position + 1] = pair[1],
                 None => self.heap.objects[id as usize].items.extend_from_slice(pair),
             }
@@ -358,7 +374,7 @@ impl Machine<'_> {
 
     pub fn is_subset(&mut self, small: Value, large: Value) -> Step<bool> {
         for position in 0..self.items(small).len() {
-            if self.find_at(large, self.items(small)[position], 1, 0)?.is_none() {
+            if self.find_in_set(large, self.items(small)[position])?.is_none() {
                 return Ok(false);
             }
         }

@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use smallvec::SmallVec;
 
 use super::code::{Known, Op};
+use super::collections::{DICT_STRIDE, SET_STRIDE};
 use super::machine::{Machine, Step};
 use super::program::{Equality, Missing};
 use super::value::{Kind, Value};
@@ -145,8 +146,8 @@ impl Machine<'_> {
         for position in (0..self.items(left).len()).step_by(if kind == Kind::Dict { 2 } else { 1 }) {
             let item = self.items(left)[position];
             let is_equal = match kind {
-                Kind::Set | Kind::FrozenSet => self.find_at(right, item, 1, depth)?.is_some(),
-                Kind::Dict => match self.find_at(right, item, 2, depth)? {
+                Kind::Set | Kind::FrozenSet => self.find_at(right, item, SET_STRIDE, depth)?.is_some(),
+                Kind::Dict => match self.find_at(right, item, DICT_STRIDE, depth)? {
                     Some(found) => {
                         self.is_equal_at(self.items(left)[position + 1], self.items(right)[found + 1], depth)?
                     }

@@ -54,8 +54,8 @@ impl Machine<'_> {
         Ok(left)
     }
 
-    pub fn count_once(&mut self, counter: Value, op: Op, key: Value) -> Step<()> {
-        self.change_count(counter, op, key, ONE)
+    pub fn count_once(&mut self, counter: Value, key: Value) -> Step<()> {
+        self.change_count(counter, Op::Add, key, ONE)
     }
 
     fn change_count(&mut self, counter: Value, op: Op, key: Value, amount: Value) -> Step<()> {

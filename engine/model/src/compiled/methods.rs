@@ -123,7 +123,7 @@ impl Machine<'_> {
     pub fn add_item(&mut self, container: Value, item: Value) -> Step<()> {
         match self.kind(container) {
             Kind::Set => self.add_member(container, item),
-            Kind::Dict => self.count_once(container, Op::Add, item),
+            Kind::Dict => self.count_once(container, item),
             _ => {
                 self.check_length(self.items(container).len() + 1)?;
                 self.change(container).map(|sequence| sequence.items.push(item))
