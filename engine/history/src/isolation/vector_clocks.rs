@@ -24,7 +24,12 @@ pub const MAX_FLAT_CHAINS: usize = 128;
 /// Beyond that, each level of the tree takes this many bits of a chain's number.
 const RADIX_BITS: u32 = 4;
 
-/// A node's chain, and its zero-based position in that chain.
+/// The number of a block in `VectorClocks::entries`.
+type BlockId = u32;
+/// The block of zeros, which is also a tree of any height that has only zeros.
+const ZEROS: BlockId = 0;
+
+/// A node's chain, and its position. Positions increase along a chain, and need not be consecutive.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChainPosition {
     pub chain: u32,
@@ -37,13 +42,13 @@ impl ChainPosition {
 }
 
 pub struct VectorClocks {
-    /// The blocks, of `width` entries each: counts in a leaf, and else blocks. Block 0 is all zeros.
+    /// The blocks, of `width` entries each: counts in a leaf, and else a `BlockId` for each child.
     entries: Vec<u32>,
     width: usize,
     /// The number of bits that the levels below the root take.
     shift: u32,
     /// Per node: its clock, which counts the node itself too.
-    roots: Vec<u32>,
+    roots: Vec<BlockId>,
     pub positions: Vec<ChainPosition>,
 }
 
@@ -59,7 +64,7 @@ impl VectorClocks {
         let width = if chains <= MAX_FLAT_CHAINS { chains.max(1) } else { 1 << RADIX_BITS };
         let shift = if chains <= width { 0 } else { (chains - 1).ilog2() / RADIX_BITS * RADIX_BITS };
         budget.check_memory((graph.len() * width * size_of::<u32>()) as u64)?;
-        let roots = vec![0; graph.len()];
+        let roots = vec![ZEROS; graph.len()];
         let mut clocks = VectorClocks { entries: vec![0; width], width, shift, roots, positions };
         let edges =
             order.iter().flat_map(|&node| graph.successors(node).iter().map(move |&next| (next, node)));
@@ -73,7 +78,7 @@ impl VectorClocks {
         Ok(clocks)
     }
 
-    fn block(&self, block: u32) -> &[u32] {
+    fn block(&self, block: BlockId) -> &[u32] {
         &self.entries[block as usize * self.width..][..self.width]
     }
 
@@ -82,7 +87,12 @@ impl VectorClocks {
     }
 
     /// Returns the entry-wise maximum of subtrees, with the node `own` added.
-    fn merge(&mut self, mut blocks: SmallVec<[u32; 16]>, shift: u32, own: Option<ChainPosition>) -> u32 {
+    fn merge(
+        &mut self,
+        mut blocks: SmallVec<[BlockId; 16]>,
+        shift: u32,
+        own: Option<ChainPosition>,
+    ) -> BlockId {
         blocks.dedup();
         let merged = &mut [0; MAX_FLAT_CHAINS][..self.width];
         for &block in &blocks {
@@ -92,7 +102,7 @@ impl VectorClocks {
             for (slot, entry) in merged.iter_mut().enumerate() {
                 let own = own.filter(|own| self.slot(own.chain, shift) == slot);
                 let children = blocks.iter().map(|&block| self.block(block)[slot]);
-                if own.is_some() || children.clone().any(|child| child != 0 && child != *entry) {
+                if own.is_some() || children.clone().any(|child| child != ZEROS && child != *entry) {
                     *entry = self.merge(children.collect(), shift - RADIX_BITS, own);
                 }
             }
@@ -103,12 +113,14 @@ impl VectorClocks {
         blocks.into_iter().filter(|&block| own.is_none() && self.block(block) == merged).min().unwrap_or_else(
             || {
                 self.entries.extend_from_slice(merged);
-                (self.entries.len() / self.width - 1) as u32
+                (self.entries.len() / self.width - 1) as BlockId
             },
         )
     }
 
-    /// Returns the number of nodes of a chain that reach a node.
+    /// Returns 1 more than the last position of a chain that reaches a node, or 0 if none does.
+    ///
+    /// If the positions are 0, 1, 2 and so on, that is the number of the chain's nodes that reach it.
     #[inline]
     pub fn get(&self, node: u32, chain: u32) -> u32 {
         let (mut block, mut shift) = (self.roots[node as usize], self.shift);
@@ -131,12 +143,19 @@ impl VectorClocks {
         self.compare(self.roots[node as usize], self.roots[other as usize], 0, self.shift, visit);
     }
 
-    fn compare(&self, block: u32, other: u32, first_chain: u32, shift: u32, visit: &mut impl FnMut(u32)) {
+    fn compare(
+        &self,
+        block: BlockId,
+        other: BlockId,
+        first_chain: u32,
+        shift: u32,
+        visit: &mut impl FnMut(u32),
+    ) {
         for (slot, (&entry, &other)) in self.block(block).iter().zip(self.block(other)).enumerate().rev() {
             let chain = first_chain + ((slot as u32) << shift);
             if shift == 0 && entry > other {
                 visit(chain);
-            } else if shift > 0 && entry != other && entry != 0 {
+            } else if shift > 0 && entry != other && entry != ZEROS {
                 self.compare(entry, other, chain, shift - RADIX_BITS, visit);
             }
         }
