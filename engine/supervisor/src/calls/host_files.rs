@@ -84,21 +84,35 @@ impl Supervisor {
             self.threads[call.thread].host_file = self.find_host_file(call);
         }
         let Some(path) = self.threads[call.thread].host_file.clone() else { return Ok(None) };
-        let fixed = self.host_files.fixed.get(&path).cloned();
-        let Some(flags) = flags else {
-            return fixed.map(|(inode, content)| write_fixed_status(call, inode, content.len())).transpose();
-        };
+        let Some(flags) = flags else { return self.stat_fixed(call, &path) };
         if flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_DIRECTORY) != libc::O_RDONLY {
             return Ok(None);
         }
         self.host_files.note_use(self.clock.now(), &path);
-        let compiler = self.host_files.compiler.as_ref().filter(|_| path.extension() == Some("pyc".as_ref()));
-        if let Some(content) = compiler.and_then(|compile| compile(&path)) {
-            let (descriptor, _) = self.open_in_memory(call, BYTECODE, flags, &content)?;
-            self.host_files.fixed.insert(BYTECODE.into(), (0, content));
-            return Ok(Some(Action::Return(descriptor)));
+        if let Some(action) = self.open_bytecode(call, &path, flags)? {
+            return Ok(Some(action));
         }
-        let Some((_, content)) = fixed else { return Ok(None) };
+        self.open_fixed(call, &path, flags)
+    }
+
+    /// Answers a `stat` if the file is fixed.
+    fn stat_fixed(&self, call: &Call, path: &Path) -> io::Result<Option<Action>> {
+        let Some((inode, content)) = self.host_files.fixed.get(path) else { return Ok(None) };
+        write_fixed_status(call, *inode, content.len()).map(Some)
+    }
+
+    /// Answers the `open` of a `.pyc` file, if the compiler has content for it.
+    fn open_bytecode(&mut self, call: &Call, path: &Path, flags: i32) -> io::Result<Option<Action>> {
+        let compiler = self.host_files.compiler.as_ref().filter(|_| path.extension() == Some("pyc".as_ref()));
+        let Some(content) = compiler.and_then(|compile| compile(path)) else { return Ok(None) };
+        let (descriptor, _) = self.open_in_memory(call, BYTECODE, flags, &content)?;
+        self.host_files.fixed.insert(BYTECODE.into(), (0, content));
+        Ok(Some(Action::Return(descriptor)))
+    }
+
+    /// Answers an `open` if the file is fixed.
+    fn open_fixed(&mut self, call: &Call, path: &Path, flags: i32) -> io::Result<Option<Action>> {
+        let Some((_, content)) = self.host_files.fixed.get(path).cloned() else { return Ok(None) };
         let (descriptor, _) = self.open_in_memory(call, &path.to_string_lossy(), flags, &content)?;
         Ok(Some(Action::Return(descriptor)))
     }
