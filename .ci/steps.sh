@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 NEWEST=3.15
-AREAS=(model_checker faults history_checker concurrency handlers manual product compatibility) # those that take or wait longest first
+AREAS=(model_checker faults history_checker concurrency handlers services manual product compatibility) # those that take or wait longest first
 
 # Each script has a workspace in the cache, which all checkouts share. The cache is not in the home folder,
 # because some servers are installed in it and run as their own users.

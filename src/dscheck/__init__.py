@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from dscheck.checker.mutation.mutate import mutate
     from dscheck.checker.mutation.report import MutationReport
     from dscheck.checker.notation import (
+        Caller,
         Count,
         Counter,
         Formula,
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
         before,
         bound,
         budget,
+        caller,
         choose,
         counted,
         counter,
@@ -54,6 +56,7 @@ if TYPE_CHECKING:
         receive,
         recoverable,
         refines,
+        remote,
         require,
         respond,
         sequentially_consistent,
@@ -96,6 +99,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Builder",
+    "Caller",
     "Count",
     "Counter",
     "CrashTest",
@@ -136,6 +140,7 @@ __all__ = [
     "before",
     "bound",
     "budget",
+    "caller",
     "choose",
     "counted",
     "counter",
@@ -168,6 +173,7 @@ __all__ = [
     "receive",
     "recoverable",
     "refines",
+    "remote",
     "replay",
     "require",
     "respond",

@@ -53,6 +53,7 @@ LAYERS = [
     ["dscheck.checker"],
     ["dscheck.trace_validation"],
     ["dscheck"],
+    ["dscheck.services"],
     ["dscheck.models"],
     ["dscheck.testing", "dscheck.sweep"],
     ["dscheck.cli", "dscheck.__main__"],
@@ -125,11 +126,11 @@ def test_no_module_imports_a_higher_layer() -> None:
 
 @pytest.mark.slow
 def test_models_need_only_the_notation() -> None:
-    allowed = ("dscheck.checker.notation", "dscheck.specifications", "dscheck.models")
+    allowed = ("dscheck.checker.notation", "dscheck.specifications", "dscheck.models", "dscheck.services")
     wrong = [
         f"{importer} imports {imported}"
         for importer, path in list_modules().items()
-        if importer.startswith("dscheck.models.")
+        if importer.startswith(("dscheck.models.", "dscheck.services."))
         for imported in find_imports(path, for_types=True)
         if imported != "dscheck" and not imported.startswith(allowed)
     ]

@@ -27,7 +27,7 @@ def _in(folder: str, names: str) -> tuple[str, ...]:
     return tuple(f"{folder}/{name}" for name in names.split())
 
 
-_ALL_SOURCE = ("model_checker", "history_checker", "faults", "concurrency", "handlers")
+_ALL_SOURCE = ("model_checker", "history_checker", "faults", "concurrency", "handlers", "services")
 
 _SPANNING_TESTS = (
     *_in("tests/model_checker/notation", "test_annotations.py test_new_builtins.py"),
@@ -58,6 +58,10 @@ AREAS = {
     ),
     "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
     "handlers": Area(("src/dscheck/testing/handlers/",), uses=("concurrency", "faults", "history_checker")),
+    "services": Area(
+        ("src/dscheck/services/",),
+        uses=("model_checker", "handlers", "concurrency", "faults", "history_checker"),
+    ),
     "compatibility": Area((), uses=_ALL_SOURCE),
     "product": Area(
         (*_SPANNING_TESTS, "benchmarks/mutants/"),

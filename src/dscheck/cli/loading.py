@@ -21,6 +21,7 @@ from dscheck._compat.translation import map_method_names
 from dscheck.checker.catalogue import UnknownModel, find, load_class, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.node_methods import may_be_node_property
 from dscheck.checker.notation.properties import SELECTABLE
 from dscheck.common.errors import DscheckError
 from dscheck.common.packages import expand_dotted_name
@@ -99,7 +100,10 @@ def resolve_properties(model: type[Model], names: Iterable[str]) -> tuple[str, .
     A name from an earlier release is not translated, so that the result shows the name that the user typed.
     """
     available = list_properties(model)
-    return tuple(_resolve(model, "property", name, available) for name in names) or None
+    resolved = (
+        name if may_be_node_property(name) else _resolve(model, "property", name, available) for name in names
+    )
+    return tuple(resolved) or None
 
 
 def list_properties(model: type[Model]) -> list[str]:

@@ -14,6 +14,13 @@ from types import CodeType
 from typing import Final
 
 PACKAGE: Final = Path(__file__).resolve().parents[1]
+MODEL_FOLDERS: Final = ("models", "services")
+"""The subpackages that are written in the notation of models."""
+
+
+def is_model_module(module: str) -> bool:
+    package, _, rest = module.partition(".")
+    return package == "dscheck" and rest.partition(".")[0] in MODEL_FOLDERS
 
 
 @cache
@@ -27,11 +34,11 @@ def library_folders() -> tuple[str, ...]:
 def is_dscheck(file: str) -> bool:
     """Whether a file is part of dscheck.
 
-    The catalogue's models, in the folder `models`, count as user code, so that an error in one is reported at
-    its line as for any other model.
+    The catalogue's models and the services count as user code, so that an error in one is reported at its
+    line as for any other model.
     """
     parents = Path(file).resolve().parents
-    return PACKAGE in parents and PACKAGE / "models" not in parents
+    return PACKAGE in parents and not any(PACKAGE / folder in parents for folder in MODEL_FOLDERS)
 
 
 @cache

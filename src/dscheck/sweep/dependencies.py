@@ -23,6 +23,8 @@ from threading import local
 from types import FrameType
 from typing import Any, Final
 
+from dscheck.common.user_frames import MODEL_FOLDERS
+
 SHAPE: Final = {"files": {"*": str}, "environment": dict}
 """The types in the field `inputs` of a stored result; "*" is any key. `files` has a hash for each path."""
 
@@ -113,11 +115,12 @@ def _is_called_by_model() -> bool:
 def _is_tracked(path: Path) -> bool:
     """Return whether a file counts as an input: not if it belongs to Python, dscheck or the import system.
 
-    The exception in dscheck is the catalogue. Installed packages count even if they lie inside the folder of
-    the standard library.
+    The exceptions in dscheck are the catalogue and the services. Installed packages count even if they lie
+    inside the folder of the standard library.
     """
     if path.is_relative_to(_PACKAGE):
-        return path.is_relative_to(_PACKAGE / "models") and path.suffix == ".py" and path.stem != "__init__"
+        is_model = any(path.is_relative_to(_PACKAGE / folder) for folder in MODEL_FOLDERS)
+        return is_model and path.suffix == ".py" and path.stem != "__init__"
     is_for_imports = path.parent.suffix in (".dist-info", ".egg-info") or "__pycache__" in path.parts
     # `sys.path` normally names a zip file of the standard library, which does not exist.
     is_for_imports |= path.suffix == ".zip" and str(path) in sys.path and not path.exists()

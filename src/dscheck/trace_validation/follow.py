@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from dscheck._compat.reported_names import report_as_selected
 from dscheck._compat.translation import translate_name
-from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.search.request import resolve_model
@@ -294,7 +293,7 @@ def _check_read_options(
 
 def _select_properties(model: Model, names: Collection[str] | None) -> list[str]:
     """Return the names of the properties to check: the given ones, or all that are checked by default."""
-    kinds = {member.name: member.kind for member in declared_in(type(model))}
+    kinds = {member.name: member.kind for member in model.layout.declared}
     if names is None:
         return [name for name, kind in kinds.items() if kind in CHECKED_KINDS]
     available = [name for name, kind in kinds.items() if kind in SELECTABLE_KINDS]

@@ -21,6 +21,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.specifications.specification import Specification
 
+_STEPS: Final = ("action", "receive")
 _OPERATORS: Final = tuple(
     f"__{name}__"
     for name in ("lt", "le", "gt", "ge", "add", "sub", "or", "and", "contains", "getitem", "call", "bool")
@@ -60,11 +61,10 @@ class StepCode:
         self._names: dict[str, None] = dict.fromkeys(_OPERATORS)
         self._seen: dict[int, object] = {}
         """The visited objects by id. Keeping them alive prevents the reuse of an id."""
-        declared = declared_in(cls)
-        steps = [method for method in declared if method.kind in ("action", "receive")]
-        self._excluded = {"setup", *(method.name for method in declared if method not in steps)}
+        steps = [method for method in model.layout.declared if method.kind in _STEPS]
+        self._excluded = {"setup", *(method.name for method in declared_in(cls) if method.kind not in _STEPS)}
         """The model's methods that are skipped even if a step mentions their name."""
-        self._names.update(dict.fromkeys(method.name for method in steps))
+        self._names.update(dict.fromkeys(method.attribute for method in steps))
         size = -1
         while size < len(self._seen):  # a new function brings new names, so repeat up to a fixed point
             size = len(self._seen)

@@ -19,6 +19,7 @@ When it is instantiated:
     setup.py, layout.py                run `setup`, and list the places of the state
     code_index/                        finds the code that the model may run, for all its analyses
     flat_containers.py                 built-in containers for its later runs
+    node_methods.py                    turns the marked methods of nodes into methods of the model
     behaviour.py, ranges.py            list the marked methods, with the ranges of their parameters
     processes/                         turns each @process into actions, handlers and a variable
     annotations.py, quantifiers.py     resolve an annotation, and list its values
@@ -87,6 +88,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import abandon, fail, invoke, respond
 from dscheck.checker.notation.parameters import budget, param
 from dscheck.checker.notation.pinned import Count
+from dscheck.checker.notation.processes.calls import Caller, caller, remote
 from dscheck.checker.notation.processes.declaration import Steps, at, process
 from dscheck.checker.notation.properties import (
     always,
@@ -113,6 +115,7 @@ from dscheck.checker.notation.variables import durable, var, volatile
 from dscheck.checker.notation.views import view
 
 __all__ = [
+    "Caller",
     "Count",
     "Counter",
     "Formula",
@@ -130,6 +133,7 @@ __all__ = [
     "before",
     "bound",
     "budget",
+    "caller",
     "choose",
     "counted",
     "counter",
@@ -153,6 +157,7 @@ __all__ = [
     "receive",
     "recoverable",
     "refines",
+    "remote",
     "require",
     "respond",
     "sequentially_consistent",

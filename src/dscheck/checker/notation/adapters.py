@@ -41,6 +41,7 @@ from weakref import ref
 from dscheck._engine import InvalidValue
 from dscheck.checker.notation.introspection import ComparedByIdentity, Storable, inspect_attributes
 from dscheck.checker.notation.values import NotAValue
+from dscheck.common.errors import ModelError
 
 MISSING: Final = InvalidValue
 """The child that stands for an unassigned attribute, as in the engine."""
@@ -209,6 +210,13 @@ original_codes: Final[dict[int, tuple[CodeType, CodeType]]] = {}
 """By id: each code that an audit gives a function for a while, with the code that it stands for."""
 
 
+EXPIRES: Final = "_dscheck_expires"
+"""The attribute of a function that must not outlive its step. Its value is the error if it does."""
+is_copied_by_value: Final = ContextVar(
+    "the arguments or the result of a remote call are copied", default=False
+)
+
+
 class _Definition(ComparedByIdentity):
     """What all functions from one `def` or `lambda` have in common."""
 
@@ -236,7 +244,12 @@ class _Function(Adapter):
         identity = code, id(value.__globals__), value.__qualname__
         if (definition := self._definitions.get(identity)) is None:
             definition = self._definitions.setdefault(identity, _Definition(value, code))
-        return [definition, value.__defaults__, value.__kwdefaults__, vars(value), *(value.__closure__ or ())]
+        attributes = vars(value)
+        if EXPIRES in attributes:
+            if not is_copied_by_value.get():
+                raise ModelError(attributes[EXPIRES])
+            attributes = {}
+        return [definition, value.__defaults__, value.__kwdefaults__, attributes, *(value.__closure__ or ())]
 
     def build(self, children: list[Any]) -> Any:
         definition, cells = children[0], tuple(children[len(self.fields) :])

@@ -28,10 +28,11 @@ from typing import TYPE_CHECKING, Any, get_args, get_origin
 
 from dscheck._compat.translation import Translator
 from dscheck.checker.notation.annotations import require_known
-from dscheck.checker.notation.marks import Declared, declared_in
+from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.calls import LateRequest, declare_late_handler
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.ranges import ParameterRange, Ranges, class_of, list_arguments
 from dscheck.checker.notation.views import VIEW
@@ -48,7 +49,7 @@ class Behaviour:
     def __init__(self, model: type[Model], layout: Layout) -> None:
         self._model = model
         self._layout = layout
-        self._declared = declared_in(model)
+        self._declared = list(layout.declared)
         self._ranges: dict[str, list[ParameterRange]] = {}
         self._handlers: dict[tuple[type[Message], type[Node]], Declared] = {}
         ranges = Ranges(model, layout)
@@ -67,11 +68,20 @@ class Behaviour:
                     )
         if layout.processes:
             self._replace_processes()
+            if layout.remote_nodes and layout.can_happen("lose"):
+                self._add_late_handler()
         if not self.declared("action") and not self.declared("receive"):
             raise ModelError(
                 f"{model.__name__} has no actions, so it cannot take a step; "
                 "write `@action` above a method such as `def timeout(self, s: Server) -> None`"
             )
+
+    def _add_late_handler(self) -> None:
+        handler = declare_late_handler(self._layout)
+        if any(declared.name == handler.name for declared in self._declared):
+            raise ModelError(f"{self._model.__name__}.{handler.name}: calls need this name; choose another")
+        self._declared.append(handler)
+        self._handlers.update({(LateRequest, type(node)): handler for node in self._layout.remote_nodes})
 
     def _replace_processes(self) -> None:
         from dscheck.checker.notation.processes import steps

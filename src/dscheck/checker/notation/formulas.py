@@ -320,6 +320,8 @@ def _test_step(test: Literal["enabled", "taken"], step: object, args: tuple[Any,
 
 
 def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str) -> StepPattern:
+    if ismethod(step) and step.__self__ in model.layout.nodes:
+        args = (step.__self__, *args)
     # `candidates` are the argument lists that the step can have, and `args` must be the start of one. Of the
     # faults, only a crash and a restart can be selected by an argument, their node.
     if isinstance(step, str) and step in _BUDGET_OF_FAULT:
@@ -329,7 +331,9 @@ def _resolve_step(model: Model, step: object, args: tuple[Any, ...], caller: str
             )
         pattern = StepPattern("fault", step, args)
         candidates = [(node,) for node in model.layout.nodes] if step in ("crash", "restart") else []
-    elif process := next((one for one in model.layout.processes if getattr(model, one.name) == step), None):
+    elif process := next(
+        (one for one in model.layout.processes if _is_method(model, one.declared, step)), None
+    ):
         pattern = StepPattern("action", process.name, args, _list_steps(model, process, args, caller))
         candidates = list(process.instances)
     else:
@@ -363,12 +367,20 @@ def _list_steps(
     return tuple((method.kind, method.name) for method in own)
 
 
+def _is_method(model: Model, declared: Declared, step: object) -> bool:
+    if not ismethod(step):
+        return False
+    is_owner = (
+        type(step.__self__) in declared.node_classes if declared.node_classes else step.__self__ is model
+    )
+    return is_owner and getattr(step.__self__, declared.attribute, None) == step
+
+
 def _find_method(model: Model, step: object, caller: str) -> Declared:
     methods = [*model.declared("action"), *model.declared("receive")]
-    if ismethod(step) and step.__self__ is model:
-        matching = [method for method in methods if getattr(model, method.name, None) == step]
-        if len(matching) == 1:
-            return matching[0]
+    matching = [method for method in methods if _is_method(model, method, step)]
+    if len(matching) == 1:
+        return matching[0]
     given = f"the method {step.__name__}" if ismethod(step) else describe_value(step)
     raise ModelError(
         f"{caller} was given {given}; write one action or handler of the model without calling it, such as "

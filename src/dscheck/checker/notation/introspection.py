@@ -45,6 +45,7 @@ from typing import Any, Self
 from dscheck._engine import Packed, freeze
 from dscheck.checker.notation.singletons import find_singleton
 from dscheck.common.new_builtins import FrozenDict, Sentinel
+from dscheck.common.user_frames import is_model_module
 
 
 class HasIdentity:
@@ -247,9 +248,9 @@ def inspect_attributes(cls: Any, readable: Container[type]) -> TypeInfo:
 
 @cache
 def is_internal(cls: type) -> bool:
-    """Return whether a class is part of dscheck, or derived from such a class. The catalogue is no part."""
-    modules = (str(base.__module__).split(".") for base in cls.__mro__)
-    return any(module[0] == "dscheck" and module[1:2] != ["models"] for module in modules)
+    """Return whether a class is part of dscheck, or derived from such a class. Its models are no part."""
+    modules = (str(base.__module__) for base in cls.__mro__)
+    return any(module.partition(".")[0] == "dscheck" and not is_model_module(module) for module in modules)
 
 
 def is_reserved(cls: type) -> bool:

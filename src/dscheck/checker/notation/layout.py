@@ -34,11 +34,13 @@ from dscheck.checker.notation.codec import is_packed
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.items import Items
-from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.marks import Declared, list_remote_methods
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.node_methods import list_declared
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, label_variable, requested_precision
+from dscheck.checker.notation.processes.calls import caller
 from dscheck.checker.notation.processes.registry import Processes, hide_frames
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
@@ -136,6 +138,12 @@ class Layout:
         self._universe_places: dict[Collection, list[tuple[Any, Place]]] = {}
         self._whole_places: dict[tuple[Any, str], Place] = {}  # of the tables, by owner and name
         self._sites: dict[Any, int] = {}
+        self.declared: list[Declared] = []
+        """The marked methods of the model and of its nodes."""
+        self.remote_nodes: list[Node] = []
+        """Those that have a @remote method."""
+        self.crash_counts: dict[Node, Place] = {}
+        """The place of each node's number of crashes; empty unless the model uses `caller()`."""
         self.processes = Processes()
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
@@ -156,6 +164,12 @@ class Layout:
         classes = sorted(self.singletons.classes, key=attrgetter("__name__"))
         stored = [*self.domains.values(), *distinct.values(), *keys, *classes]
         self.code = ModelCode((self.model, *self.nodes), stored, self.precision)
+
+    def can_happen(self, fault: str) -> bool:
+        """Return whether the budget of a fault is positive in some initial state."""
+        if (budget := self.budgets.get(fault)) is None:
+            return False
+        return any(start.values.get(budget, self.default(budget)) > 0 for start in self.starts)
 
     def all(self, node_class: type[N]) -> list[N]:
         return [node for node in self.nodes if isinstance(node, node_class)]
@@ -381,6 +395,9 @@ class Layout:
     # -- construction
 
     def _build_places(self) -> list[Place]:
+        self.declared = list_declared(type(self.model), self.nodes)
+        remote_classes = set(filter(list_remote_methods, set(map(type, self.nodes))))
+        self.remote_nodes = [node for node in self.nodes if type(node) in remote_classes]
         places = self._add_budgets()
         if "partition" in self.budgets:
             self.partition = self._add_builtin("partition", self.model, None)
@@ -393,11 +410,15 @@ class Layout:
             if "restart" in self.budgets:
                 self.up[node] = self._add_builtin("up", node, True)
                 places.append(self.up[node])
+            if "crash" in self.budgets and id(caller) in self.code.with_setup:
+                self.crash_counts[node] = place = self._add(node, "times crashed")
+                self._builtin_defaults[place] = 0
+                places.append(place)
             places += self._add_variables(node)
         return places + self._add_processes()
 
     def _add_processes(self) -> list[Place]:
-        for declared in declared_in(type(self.model)):
+        for declared in self.declared:
             if declared.is_process:
                 from dscheck.checker.notation.processes.instances import Process
 

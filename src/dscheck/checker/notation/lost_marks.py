@@ -53,14 +53,18 @@ class LostMark(NamedTuple):
 
 def find_lost_marks(model: type, root: type) -> Iterator[LostMark]:
     """Yield the marked functions that were written for a model, but that it lacks; `root` is `Model`."""
-    classes = list(filter(is_user_class, model.__mro__))
-    for cls in classes:
-        for function, member in vars(cls).get(MARKED, ()):
-            if getattr_static(model, function.__name__, None) is member:  # no subclass has overridden it
-                yield from _explain_displaced(model, cls, function, member)
-        yield from _find_missing_arguments(model, cls)
-    if classes:
+    yield from find_displaced_marks(model)
+    if classes := list(filter(is_user_class, model.__mro__)):
         yield from _find_outside(classes, root)
+
+
+def find_displaced_marks(owner: type) -> Iterator[LostMark]:
+    """Yield the marked functions in the body of a class of models or nodes that it has lost."""
+    for cls in filter(is_user_class, owner.__mro__):
+        for function, member in vars(cls).get(MARKED, ()):
+            if getattr_static(owner, function.__name__, None) is member:  # no subclass has overridden it
+                yield from _explain_displaced(owner, cls, function, member)
+        yield from _find_missing_arguments(owner, cls)
 
 
 def _find_missing_arguments(model: type, cls: type) -> Iterator[LostMark]:

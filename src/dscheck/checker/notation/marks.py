@@ -37,6 +37,8 @@ MARKED: Final = "__dscheck_marked__"
 For example, a second `def safe` replaces the first, which would then never be checked. lost_marks.py reports
 these.
 """
+REMOTE: Final = "_dscheck_remote"
+"""The attribute of a @remote method. Its value is that decorator, for the overrides of the method."""
 _MARK = "_dscheck_mark"
 _ATOMICITY_ADVICE = (
     "must run atomically; write it without `yield`, `async` and `await`, as several actions if necessary, or "
@@ -76,6 +78,18 @@ class Declared:
     """The undecorated function; its first argument is the model."""
     options: Mapping[str, Any]
     owner: type
+    node_classes: tuple[type, ...] = ()
+    """For a method of nodes: the classes that have it. `function` then takes the node after the model."""
+
+    @property
+    def method(self) -> Any:
+        """The function as the user wrote it."""
+        return getattr(self.node_classes[0], self.attribute) if self.node_classes else self.function
+
+    @property
+    def attribute(self) -> str:
+        """Its name in its class. `name` may have a prefix if it is a method of nodes."""
+        return str(self.options.get("attribute", self.name))
 
     @property
     def takes_several(self) -> bool:
@@ -93,7 +107,7 @@ class Declared:
         return "is_implicit" in self.options
 
     def __str__(self) -> str:
-        return f"{self.owner.__name__}.{self.name}"
+        return f"{self.owner.__name__}.{self.attribute}"
 
     def perform(self, model: object, *args: object) -> None:
         """Run an action, handler or refinement mapping in the current run; it must return None."""
@@ -149,6 +163,8 @@ def mark(function: F, kind: str, **options: Any) -> F:
             )
     elif inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise ModelError(f"{function.__qualname__}: a method marked @{kind} {_ATOMICITY_ADVICE}")
+    if REMOTE in vars(function):
+        raise ModelError(f"{function.__qualname__} is marked @remote and @{decorator}; write two methods")
     if (other := mark_of(function)) is not None:
         advice = "write two methods"
         if combined := _COMBINED_KINDS.get((kind, other.kind)):
@@ -205,6 +221,10 @@ class _ClassBody(list[Any]):
 
 def mark_of(value: object) -> Mark | None:
     return getattr(value, _MARK, None) if isinstance(value, FunctionType) else None
+
+
+def list_remote_methods(cls: type) -> list[FunctionType]:
+    return [one for _, _, one in list_members(cls) if isinstance(one, FunctionType) and REMOTE in vars(one)]
 
 
 def declared_in(cls: type) -> list[Declared]:

@@ -22,7 +22,7 @@ from dscheck.checker.notation.constants import (
     check_names,
     freeze_class_constants,
 )
-from dscheck.checker.notation.lost_marks import find_lost_marks
+from dscheck.checker.notation.lost_marks import LostMark, find_displaced_marks, find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.namesakes import is_unrelated
@@ -118,8 +118,7 @@ class Model(VariableOwner):
     def __init__(self, **params: Any) -> None:
         cls = type(self)
         restore_names(cls, is_unrelated)  # again, because a test may have patched the class
-        if mistakes := [lost.message for lost in find_lost_marks(cls, Model) if lost.is_certain]:
-            raise ModelError(mistakes[0])
+        _reject_lost_marks(find_lost_marks(cls, Model))
         try:
             _initialize(self, cls, params)
         except Exception as error:
@@ -265,16 +264,24 @@ class Model(VariableOwner):
         return self._behaviour.handler(message)
 
 
+def _reject_lost_marks(marks: Iterable[LostMark]) -> None:
+    if mistakes := [lost.message for lost in marks if lost.is_certain]:
+        raise ModelError(mistakes[0])
+
+
 def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> None:
     vars(model).clear()
     object.__setattr__(model, "__class__", cls)
     values = resolve_parameters(cls, params)
-    _check_budgets(cls)
+    _check_budgets(cls, declared_in(cls))
     # A parameter becomes an ordinary attribute. A budget does not, because it is a variable.
     plain = {name: value for name, value in values.items() if isinstance(getattr(cls, name), Param)}
     vars(model).update(plain, params=values)
     with collect_garbage_rarely():
         set_up(model)
+    _check_budgets(cls, model.layout.declared)  # again, with the properties of nodes
+    for node_class in dict.fromkeys(map(type, model.layout.nodes)):
+        _reject_lost_marks(find_displaced_marks(node_class))
     vars(model)["_behaviour"] = Behaviour(cls, model.layout)
     for start in model.layout.starts:
         for message in start.sent:
@@ -317,14 +324,14 @@ def with_revision(model: Model, revision: int) -> Model:
     return revised(**_drop_newer_defaults(model.params, cls, revised))
 
 
-def _check_budgets(cls: type[Model]) -> None:
+def _check_budgets(cls: type[Model], methods: Iterable[Declared]) -> None:
     names: dict[str, str] = {}  # of the budgets, by fault
     for name, param in cls.parameters().items():
         if param.fault and names.setdefault(param.fault, name) != name:
             raise ModelError(
                 f'{cls.__name__}: `{names[param.fault]}` and `{name}` both limit "{param.fault}"; keep one'
             )
-    liveness = [declared.name for declared in declared_in(cls) if declared.kind in LIVENESS]
+    liveness = [declared.name for declared in methods if declared.kind in LIVENESS]
     if "lose" in names and cls.network == "persistent" and liveness:
         raise ModelError(
             f'{cls.__name__}.{names["lose"]}: a "persistent" network cannot lose a message, so {liveness[0]} '

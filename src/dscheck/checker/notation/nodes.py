@@ -7,6 +7,7 @@ and messages are in the state, which its methods reach through the current run.
 from __future__ import annotations
 
 from dataclasses import replace
+from inspect import isfunction
 from typing import TYPE_CHECKING, Self, cast
 
 from dscheck._engine import NodeBase, Packed
@@ -14,7 +15,7 @@ from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.copies import copy_node, restore_nodes
 from dscheck.checker.notation.introspection import Ranked
-from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.marks import REMOTE
 from dscheck.checker.notation.messages import Message, from_packed
 from dscheck.checker.notation.parameters import FaultBudget, Param
 from dscheck.checker.notation.run import require_run
@@ -51,11 +52,10 @@ class Node(NodeBase, Ranked, VariableOwner):
                 raise ModelError(
                     f"{cls.__name__}.{name}: parameters and budgets belong to the model; declare it there"
                 )
-            if mark := mark_of(value):
-                raise ModelError(
-                    f"{cls.__name__}.{name}: @{mark.options.get('decorator', mark.kind)} belongs on a method "
-                    f"of the model; write `def {name}(self, node: {cls.__name__}, ...)` there"
-                )
+        for name, value in list(vars(cls).items()):
+            remote = getattr(getattr(super(cls, cls), name, None), REMOTE, None)
+            if remote and isfunction(value) and not hasattr(value, REMOTE):  # an override is remote too
+                setattr(cls, name, remote(value))
 
     def __init__(self) -> None:
         name = type(self).__name__

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import reduce
 from inspect import Parameter, isfunction
+from operator import or_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation.annotations import bind_type_variables, require_known, resolve
@@ -31,11 +33,19 @@ class Ranges:
         self._model, self._layout = model, layout
 
     def list_ranges(self, declared: Declared, annotations: dict[str, Any]) -> list[ParameterRange]:
-        return [self._parameter_range(declared, *item) for item in annotations.items()]
+        ranges = [self._parameter_range(declared, *item) for item in annotations.items()]
+        if declared.node_classes:  # a subclass may have replaced or removed the method
+            nodes = [node for node in self._layout.nodes if type(node) in declared.node_classes]
+            ranges[0] = ranges[0]._replace(members=nodes)
+        return ranges
 
     def resolve_annotations(self, declared: Declared) -> dict[str, Any]:
         """Resolve the annotations of the parameters after `self`, except a refinement's abstract model."""
-        parameters = list(read_signature(declared.function).parameters.values())[1:]
+        parameters = list(read_signature(declared.method).parameters.values())[1:]
+        if declared.node_classes:
+            _, node, *_ = read_signature(declared.function).parameters
+            others = {one.name: self._resolve_annotation(declared, one) for one in parameters}
+            return {node: reduce(or_, declared.node_classes), **others}
         if declared.kind == "refines":
             if not parameters:
                 raise ModelError(
@@ -51,14 +61,15 @@ class Ranges:
         If a subclass overrides `timeout(self, s: Server)` with `timeout(self, node)`, `node` inherits the
         annotation at the same position in the nearest base class that has one.
         """
-        index = list(read_signature(declared.function).parameters).index(parameter.name)
-        for base in self._model.__mro__[self._model.__mro__.index(declared.owner) :]:
-            method = vars(base).get(declared.name)
+        index = list(read_signature(declared.method).parameters).index(parameter.name)
+        bases = (*declared.node_classes, self._model)[0].__mro__
+        for base in bases[bases.index(declared.owner) :]:
+            method = vars(base).get(name := declared.attribute)
             parameters = list(read_signature(method).parameters.values()) if isfunction(method) else []
             if index < len(parameters) and parameters[index].annotation is not Parameter.empty:
                 # After `safe = Base.safe` in a subclass, both classes have the same function. Its annotations
                 # were written in Base's module, so the origin is the most basic class that has the function.
-                origin = next(cls for cls in reversed(base.__mro__) if vars(cls).get(declared.name) is method)
+                origin = next(cls for cls in reversed(base.__mro__) if vars(cls).get(name) is method)
                 return parameters[index].annotation, origin
         return Parameter.empty, declared.owner
 
@@ -75,7 +86,7 @@ class Ranges:
                 f"{self._suggest_annotation(declared, parameter.name)}"
             )
         context = _describe_parameter(declared, parameter.name)
-        resolved = resolve(annotation, owner, context, self._model, vars(owner).get(declared.name))
+        resolved = resolve(annotation, owner, context, self._model, vars(owner).get(declared.attribute))
         return bind_type_variables(resolved, owner, self._model, self._layout.domains)
 
     def _suggest_annotation(self, declared: Declared, name: str) -> str:

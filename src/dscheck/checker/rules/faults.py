@@ -29,13 +29,6 @@ MAX_PARTITIONED_NODES: Final = 24
 """This many nodes have eight million partitions; more could not be enumerated."""
 
 
-def can_happen(layout: Layout, kind: str) -> bool:
-    if kind not in layout.budgets:
-        return False
-    budget = layout.budgets[kind]
-    return any(start.values.get(budget, layout.default(budget)) > 0 for start in layout.starts)
-
-
 def spend(run: Run, layout: Layout, kind: str) -> None:
     budget = layout.budgets[kind]
     remaining = run.read(budget)
@@ -61,6 +54,8 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
     if node in layout.up:
         require_up(run, layout, node)
         run.write(layout.up[node], False)
+    if (count := layout.crash_counts.get(node)) is not None:
+        run.write(count, run.read(count) + 1)
     # Assigning a variable also updates what the state records about its sharing and the order of its keys.
     assigned = {
         name: variable

@@ -178,12 +178,12 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
         for args in model.instances_of(declared):
             yield action_step(model, declared, args)
     yield from batch_steps(model)
-    if faults.can_happen(layout, "crash"):
+    if layout.can_happen("crash"):
         for node in layout.nodes:
             yield _make_fault(faults.crash, (node,), layout=layout, node=node)
-            if faults.can_happen(layout, "restart"):
+            if layout.can_happen("restart"):
                 yield _make_fault(faults.restart, (node,), layout=layout, node=node)
-    if layout.partition is not None and faults.can_happen(layout, "partition"):
+    if layout.partition is not None and layout.can_happen("partition"):
         yield _make_fault(faults.partition, (), layout=layout, cut=layout.partition)
         yield _make_fault(faults.heal, (), cut=layout.partition)
 
@@ -208,10 +208,12 @@ def delivery_steps(model: Model, delivery: Delivery) -> Iterator[Instance]:
     args, fairness = (delivery.dst, subject), declared_fairness(handler)
     if not handler.takes_several:
         yield Instance("receive", handler.name, args, handler.function, receive, delivery, fairness)
-    if faults.can_happen(layout, "lose"):
+    if "is_late_request" in handler.options:  # it has had its fault
+        return
+    if layout.can_happen("lose"):
         lose = partial(_lose, model=model, delivery=delivery)
         yield Instance("fault", "lose", (subject,), _lose, lose, delivery)
-    if faults.can_happen(layout, "duplicate"):
+    if layout.can_happen("duplicate"):
         duplicate = partial(_duplicate, model=model, delivery=delivery)
         yield Instance("fault", "duplicate", (subject,), handler.function, duplicate, delivery)
 

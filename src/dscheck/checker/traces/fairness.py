@@ -12,7 +12,6 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.processes.registry import Turn
-from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import STEPS, STRONG, UNFAIR, WEAK, declared_fairness
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State, is_same_state
@@ -112,7 +111,7 @@ def _find_excluding_fairness(system: System, tree: int, cycle: Sequence[EngineSt
 def list_fairness(model: Model) -> dict[str, int]:
     """Return the fairness of each action and handler, and of `restart` and `heal` if they can happen."""
     needs = {"restart": ("crash", "restart"), "heal": ("partition",)}
-    faults = [name for name in needs if all(can_happen(model.layout, fault) for fault in needs[name])]
+    faults = [name for name in needs if all(model.layout.can_happen(fault) for fault in needs[name])]
     methods = (*model.declared("action"), *model.declared("receive"))
     return dict.fromkeys(faults, WEAK) | {method.name: declared_fairness(method) for method in methods}
 

@@ -14,7 +14,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from dscheck.checker.notation.properties import LIVENESS
-from dscheck.checker.rules.faults import can_happen
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import join_first, plural
@@ -123,7 +122,7 @@ def _find_unused_parts(walker: ModelWalker) -> Iterator[Omission]:
 
 def list_possible_faults(walker: ModelWalker) -> list[str]:
     layout = walker.model.layout
-    return [fault for fault in FAULTS if can_happen(layout, "partition" if fault == "heal" else fault)]
+    return [fault for fault in FAULTS if layout.can_happen("partition" if fault == "heal" else fault)]
 
 
 def account_for_comparison(comparison: Comparison) -> Account:

@@ -17,7 +17,6 @@ from dataclasses import fields, replace
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
@@ -57,7 +56,7 @@ _MAX_RELEVANT_FIELDS: Final = 5
 def measure_coverage(attempt: Attempt) -> Coverage:
     interpreter, model = attempt.interpreter, attempt.model
     steps = [method.name for kind in ("action", "receive") for method in model.declared(kind)]
-    properties = [member.name for member in declared_in(type(model)) if member.kind in (*SAFETY, *LIVENESS)]
+    properties = [member.name for member in model.layout.declared if member.kind in (*SAFETY, *LIVENESS)]
     return {
         "step": {name: name in interpreter.taken for name in steps},
         "variable": _measure_variables(interpreter),

@@ -11,7 +11,6 @@ from dataclasses import replace
 from typing import Final
 
 from dscheck.checker.notation.context import setting
-from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.audits.instrumenting import instrumenting
@@ -33,7 +32,7 @@ _MAX_SITES: Final = 6
 def warn_of_set_order(attempt: Attempt, budget: Budget) -> tuple[str, ...]:
     model = attempt.model
     owners = (model, *model.layout.nodes)
-    functions = [declared.function for declared in declared_in(type(model))]
+    functions = [declared.function for declared in model.layout.declared]
     initial = [(name, one.initial) for owner in owners for name, one in variables_of(type(owner)).items()]
     uses = SetUses(model, initial)
     if attempt.furthest > _MAX_EVENTS or not uses.may_show_order(functions, (), is_step=True):

@@ -13,7 +13,7 @@ from collections.abc import Collection
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
-from dscheck.common.user_frames import is_user_code
+from dscheck.common.user_frames import is_model_module, is_user_code
 
 _INSTALLATION_FOLDERS: Final = ("site-packages", "dist-packages")
 
@@ -40,7 +40,7 @@ class Libraries:
 
     def is_library_file(self, module: str, file: str) -> bool:
         """Like `is_library`, for a module that need not be loaded."""
-        is_own = find_package(module) in self._own_packages or module.startswith("dscheck.models")
+        is_own = find_package(module) in self._own_packages or is_model_module(module)
         return not is_own and self._is_installed_file(file)
 
     def is_third_party(self, module: object) -> bool:
@@ -55,10 +55,10 @@ class Libraries:
 
 
 def is_standard(module: object) -> bool:
-    """Return whether a module is Python's, or dscheck's apart from the catalogue."""
+    """Return whether a module is Python's, or dscheck's apart from the catalogue and the services."""
     package = find_package(str(module))
     if package == "dscheck":
-        return not str(module).startswith("dscheck.models")
+        return not is_model_module(str(module))
     if package not in sys.stdlib_module_names:
         return False
     location = _find_location(package)  # a user's file may have such a name

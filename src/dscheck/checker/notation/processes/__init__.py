@@ -10,6 +10,7 @@ A generator cannot be copied or compared, so none is ever run. Its source is tra
 that takes a frame, runs up to the next `yield`, and returns the next frame.
 
     declaration.py    `process` and `at`
+    calls.py          `remote` and `caller`
     instances.py      a process in one model: its variable, and the functions that advance it
     registry.py       all processes of a model, and their variables
     steps.py          the actions and handlers that call those

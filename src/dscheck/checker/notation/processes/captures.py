@@ -7,16 +7,22 @@
 
 After the `yield`, the frame would have one copy of `votes`, and the function another. That is harmless if the
 variable is never assigned again, or if the function is used only within the step that defines it.
+
+The source does not show whether a callee keeps a lambda. So a lambda is marked, and refused only if a state
+would hold it. A remote call gets a copy of its arguments, and so may keep one.
 """
 
 from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import Any
 
+from dscheck.checker.notation.adapters import EXPIRES
 from dscheck.checker.notation.processes.blocks import has_yield, walk_scope
 from dscheck.checker.notation.processes.liveness import list_captured_names
+from dscheck.common.generated_code import fill_expression, map_children
 from dscheck.common.syntax import list_bound_names, list_parameters
 
 Inner = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda | ast.ClassDef
@@ -48,6 +54,24 @@ def find_stale_captures(function: ast.FunctionDef, saved: Collection[str]) -> It
         for variable in sorted(list_captured_names(inner) & assignments.keys()):
             if variable in changing or variable in list_bound_names(later):
                 yield inner, variable
+
+
+def mark_expiring(function: ast.FunctionDef, errors: Mapping[ast.AST, str]) -> ast.FunctionDef:
+    """Return a copy of a definition, in which these lambdas raise their errors when they are stored."""
+
+    def convert(node: Any) -> Any:
+        new = map_children(node, convert)
+        if node not in errors:
+            return new
+        error = ast.copy_location(ast.Constant(errors[node]), node)
+        return fill_expression("EXPIRE(LAMBDA, ERROR)", node, EXPIRE=_expire, LAMBDA=new, ERROR=error)
+
+    return map_children(function, convert)
+
+
+def _expire(function: Callable[..., Any], error: str) -> Callable[..., Any]:
+    vars(function)[EXPIRES] = error
+    return function
 
 
 def _list_dropped(call: ast.Call) -> Iterator[ast.expr]:

@@ -61,7 +61,8 @@ def at(position: str | Collection[str], method: Callable[..., Any], /, *args: An
         ModelError: There is no such process, instance or position.
     """
     found, names = find_test(position, method, args)
-    return found.is_at(cast(Any, method).__self__, args, names)
+    owner = cast(Any, method).__self__
+    return found.is_at(owner.layout.model, (owner, *args) if found.is_of_node else args, names)
 
 
 def find_test(position: Any, method: Any, args: tuple[Any, ...]) -> tuple[Process, frozenset[str]]:
@@ -79,8 +80,9 @@ def find_test(position: Any, method: Any, args: tuple[Any, ...]) -> tuple[Proces
         )
     is_name = isinstance(position, str) or not isinstance(position, Collection)
     check_names(found, names := [position] if is_name else list(position), "at(...)")
-    if args not in found.instances:
-        example = ", ".join(map(format_value, next(iter(found.instances), ())))
+    own = (method.__self__,) if found.is_of_node else ()
+    if (*own, *args) not in found.instances:
+        example = ", ".join(map(format_value, next(iter(found.instances), ())[len(own) :]))
         raise ModelError(
             f"at(...): {found.name} has no instance ({', '.join(map(format_value, args))}); write all its "
             f"arguments, such as ({example})"

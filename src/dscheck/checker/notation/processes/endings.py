@@ -54,7 +54,7 @@ def is_down_or_idle(model: Model, process: Process, arguments: Arguments, is_ser
     for line, get_queue in _list_queues(find_code(process.function)):
         if process.observe(model, arguments, "line", _find_own_line) == line:
             try:
-                return not get_queue(model, *arguments)
+                return not get_queue(*(arguments if process.is_of_node else (model, *arguments)))
             except (AttributeError, LookupError, TypeError):  # the guard may test first whether it exists
                 return False
     return False

@@ -27,6 +27,7 @@ from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.marks import Declared, check_returns_none
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.processes.calls import CallScope
 from dscheck.checker.notation.processes.generators import (
     find_reference,
     find_resume,
@@ -59,6 +60,8 @@ set_coroutine_support(awaitables)
 Arguments = tuple[Any, ...]
 
 _START: Final = (0,)
+_AWAITING: Final = 1
+"""The site of a coroutine that has started."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -115,7 +118,10 @@ def _explain_local(run: Run, place: Place, paused: Paused) -> str:
 class Process:
     def __init__(self, declared: Declared, layout: Layout) -> None:
         self.declared, self.name, model = declared, declared.name, type(layout.model)
-        self.function = function = cast(FunctionType, declared.function)
+        self.function = function = cast(FunctionType, declared.method)
+        self.is_of_node = bool(declared.node_classes)
+        """Whether it is a method of its node, and so does not take the model."""
+        self.makes_calls = bool(layout.remote_nodes)
         ranges = Ranges(model, layout)
         self.ranges = ranges.list_ranges(declared, ranges.resolve_annotations(declared))
         self.instances: list[Arguments] = list(product(*list_arguments(declared, self.ranges)))
@@ -131,9 +137,9 @@ class Process:
         self.has_references = bool(layout.precision.referenced)
         self.is_generator = isgeneratorfunction(function)
         self.is_coroutine = iscoroutinefunction(function)
-        if function.__code__.co_argcount != 1 + len(self.ranges):
+        if function.__code__.co_argcount != len(self.ranges) + (0 if self.is_of_node else 1):
             raise ModelError(f"{declared}: a decorator has wrapped this process; put it on a helper instead")
-        self.reference = find_reference(function, model)
+        self.reference = find_reference(function, declared.owner if self.is_of_node else model)
         self.yields = find_yields(function, layout.code)
         self.tested_names: set[str] = set()
         """Those that `at` has been given."""
@@ -146,7 +152,8 @@ class Process:
         position = None if first is None else evaluate_position(first, self.function)
         if position is None or position.name == DONE.name:  # its first step reports an invalid one
             return Paused(UNNAMED, self.reference, _START)
-        _, frame = find_resume(self.reference, True)(*[model] * (2 + len(self.ranges)), _START, None, None)
+        unused = [model] * self.function.__code__.co_argcount
+        _, frame = find_resume(self.reference, True)(*unused, model, _START, None, None)
         return Paused(position, self.reference, frame)
 
     def find_node(self, arguments: Arguments) -> Node | None:
@@ -169,16 +176,29 @@ class Process:
 
     def advance(self, model: Model, arguments: Arguments, paused: Paused, message: Message | None) -> None:
         """Take one step of an instance."""
+        if self.makes_calls:
+            self._advance_with_calls(model, arguments, paused, message)
+        else:
+            self._advance(model, arguments, paused, message)
+
+    def _advance_with_calls(
+        self, model: Model, arguments: Arguments, paused: Paused, message: Message | None
+    ) -> None:
+        with CallScope(self.find_node(arguments)):
+            self._advance(model, arguments, paused, message)
+
+    def _advance(self, model: Model, arguments: Arguments, paused: Paused, message: Message | None) -> None:
+        parameters = arguments if self.is_of_node else (model, *arguments)
         frame = resolve_references(model, paused.frame) if self.has_references else paused.frame
         if self.is_generator:
             resume = find_resume(self.reference, True)
-            value, frame = resume(model, *arguments, model, frame, message, None)
+            value, frame = resume(*parameters, model, frame, message, None)
             assert paused.frame is not None
             note_left(model, identify_site(self.reference, paused.frame, True))
         elif self.is_coroutine:
-            value, frame = self._take_turn(model, arguments, frame, message)
+            value, frame = self._take_turn(model, parameters, frame, message)
         else:
-            value, frame = self.function(model, *arguments), None
+            value, frame = self.function(*parameters), None
         if frame is not None:
             position = UNNAMED if value is None else find_position(self, self.find_node(arguments), value)
         else:
@@ -190,13 +210,15 @@ class Process:
         self.write(model, arguments, Paused(position, self.reference, frame))
 
     def _take_turn(
-        self, model: Model, arguments: Arguments, frame: Any, message: Message | None
+        self, model: Model, parameters: Arguments, frame: Any, message: Message | None
     ) -> tuple[Any, Any]:
-        if len(frame) == 1:
-            frame = 1, awaitables.start_awaitable(self.function(model, *arguments), is_whole_process=True)
-        helper, before = frame[1]
+        """After its start, the frame of a coroutine has one local: the helper that runs its tasks."""
+        if frame == _START:
+            helper, before = awaitables.start_awaitable(self.function(*parameters), is_whole_process=True)
+        else:
+            _, (helper, before) = frame
         value, after = find_resume(helper)(None, model, before, message, None)
-        return value, None if after is None else (1, (helper, after))
+        return value, None if after is None else (_AWAITING, (helper, after))
 
     def observe(
         self, model: Model, arguments: Arguments, name: str, function: Callable[[Paused], Any]

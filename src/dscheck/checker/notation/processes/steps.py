@@ -120,6 +120,6 @@ def declare_ends(model: Model, *, has_actions: bool) -> Iterator[Declared]:
 
 def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:
     """The function gets the name and the signature of the process. Audits find its code by `processes`."""
-    update_wrapper(function, process.function, updated=())
+    update_wrapper(function, process.declared.function, updated=())
     vars(function)["processes"] = changes["options"]["processes"]
-    return replace(process.declared, function=function, **changes)
+    return replace(process.declared, function=function, node_classes=(), **changes)

@@ -17,16 +17,17 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
 from types import CodeType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import NeedsTracking
 from dscheck.checker.notation.processes.blocks import HIDDEN, REGISTERS, Block, Goto, Suspend, walk_scope
-from dscheck.checker.notation.processes.captures import find_stale_captures
+from dscheck.checker.notation.processes.captures import find_stale_captures, mark_expiring
 from dscheck.checker.notation.processes.control_flow import ControlFlowGraph
 from dscheck.checker.notation.processes.liveness import Liveness, list_free_names
+from dscheck.checker.notation.source import format_line
 from dscheck.common.errors import ControlFlow, ModelError
 from dscheck.common.generated_code import compile_function, map_children, redefine
 from dscheck.common.lazy import LazyModule
@@ -93,9 +94,11 @@ def translate(code: CodeType, runtime: Mapping[str, object], *, is_process: bool
             f"{code.co_qualname}: a process and its helpers are translated from their source, which is not "
             "available; define them with `def` in a file or notebook, and import it again after an edit"
         )
-    translator = _Translator(
-        function, graph_class(function, code.co_filename, {**runtime, **_CONSTANTS}), is_process
-    )
+    runtime = {**runtime, **_CONSTANTS}
+    translator = _Translator(function, graph_class(function, code.co_filename, runtime), is_process)
+    if errors := _check_captures(function, code.co_filename, translator.sites.values()):
+        function = mark_expiring(function, errors)
+        translator = _Translator(function, graph_class(function, code.co_filename, runtime), is_process)
     definition = translator.define()
     translated = compile_function(definition, code, class_name)
     register_definition(translated, definition, class_name, code)
@@ -103,6 +106,20 @@ def translate(code: CodeType, runtime: Mapping[str, object], *, is_process: bool
         name for name, is_generator in translator.graph.temporaries.items() if is_generator
     )
     return Translation(translated, translator.sites, generators, translator.find_first_yield())
+
+
+def _check_captures(function: ast.FunctionDef, file: str, sites: Iterable[Site]) -> dict[ast.AST, str]:
+    """Return the error for each lambda that must not outlive its step. Raise that of any other function."""
+    errors: dict[ast.AST, str] = {}
+    for inner, name in find_stale_captures(function, {name for site in sites for name in site.names}):
+        errors[inner] = (
+            f"{function.name} ({format_line(file, inner.lineno)}): this function uses `{name}`, which may be "
+            "assigned after a pause, and would keep its old value; pass it as an argument, or keep it in an "
+            "object"
+        )
+        if not isinstance(inner, ast.Lambda):
+            raise ModelError(errors[inner])
+    return errors
 
 
 class _Translator:
@@ -126,13 +143,6 @@ class _Translator:
         self._entries: dict[int, Block] = {}
         """For each site, a block that restores the locals."""
         self._add_sites()
-        saved = {name for site in self.sites.values() for name in site.names}
-        for inner, name in find_stale_captures(function, saved):
-            graph.refuse(
-                inner,
-                f"this function uses `{name}`, which may be assigned after a pause, and would keep its old "
-                "value; pass it as an argument, or keep it in an object",
-            )
 
     def _list_saved(self, suspend: Suspend) -> tuple[str, ...]:
         live = self._liveness.at_resumption(suspend)

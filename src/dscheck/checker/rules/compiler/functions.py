@@ -85,16 +85,16 @@ EVENTS: Final = (invoke, respond, abandon, fail)
 """The callout of each gives a number for its event, which the run then records."""
 
 
-def is_at(position: Any, model: Any, method: str, /, *args: Any) -> bool:
+def is_at(position: Any, owner: Any, method: str, /, *args: Any) -> bool:
     """Implement `at`, whose method the engine could not pass to a callout."""
-    process, names = _find_test(position, model, method, args)
-    return process.read_whether_at(model, args, names)
+    process, names = _find_test(position, owner, method, args)
+    return process.read_whether_at(owner, (owner, *args) if process.is_of_node else args, names)
 
 
 def _find_test(
-    position: Any, model: Any, method: str, args: tuple[Any, ...]
+    position: Any, owner: Any, method: str, args: tuple[Any, ...]
 ) -> tuple[instances.Process, frozenset[str]]:
-    return find_test(position, getattr(model, method), args)
+    return find_test(position, getattr(owner, method), args)
 
 
 TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast, is_at)

@@ -65,7 +65,7 @@ class Quotient:
         monitors = (monitored.place for monitored in system.encoding.monitored)
         self._built_in = {*layout.budgets.values(), *layout.up.values(), layout.partition, *monitors}
         """The places of faults, processes and properties such as @linearizable, which no view hides."""
-        self._built_in.update(layout.processes.places)
+        self._built_in.update(layout.processes.places, layout.crash_counts.values())
         self._slot_count = 0
         self._kept_slots: list[int] = []
         """The slots that distinguish states, whatever the view returns."""

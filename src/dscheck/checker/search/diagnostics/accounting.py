@@ -13,7 +13,6 @@ from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, PROPERT
 from dscheck.checker.notation.revisions import find_revision, list_missing_properties
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
-from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import UNFAIR
 from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.omissions import FAILED_ADVISORY
@@ -66,7 +65,7 @@ def describe_bounds(model: Model) -> Iterator[str]:
 
 def describe_zero_budgets(model: Model) -> Iterator[str]:
     layout = model.layout
-    if names := [place.name for fault, place in layout.budgets.items() if not can_happen(layout, fault)]:
+    if names := [place.name for fault, place in layout.budgets.items() if not layout.can_happen(fault)]:
         yield join_with_and(f"no {name}" for name in names)
 
 
@@ -79,7 +78,7 @@ def find_revision_omissions(model: Model) -> Iterator[Omission]:
 def find_untested_durable(model: Model) -> tuple[str, ...]:
     """Return the variables declared with `durable(...)`, if no node can crash, so that the declaration is
     untested."""
-    if can_happen(model.layout, "crash"):
+    if model.layout.can_happen("crash"):
         return ()
     return tuple(
         f"{cls.__name__}.{name}"

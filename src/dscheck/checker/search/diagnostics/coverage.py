@@ -17,6 +17,7 @@ from dscheck.common.text import Line
 if TYPE_CHECKING:
     from dscheck._engine import Report
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.traces.trace import Trace
@@ -50,7 +51,13 @@ def count_actions(system: System, tree_counts: Sequence[int | None]) -> dict[str
         if instance.kind in STEPS:
             total = counts.get(instance.name, 0)
             counts[instance.name] = None if total is None or count is None else total + count
-    return counts
+    optional = {method.name for method in declared if _is_optional(method)}
+    return {name: count for name, count in counts.items() if count != 0 or name not in optional}
+
+
+def _is_optional(method: Declared) -> bool:
+    """Return whether a step is built in, so that a correct model may never enable it."""
+    return "is_late_request" in method.options or method.owner.__module__.startswith("dscheck.services.")
 
 
 def collect_goals(
@@ -116,7 +123,7 @@ def measure_coverage(
     from dscheck.checker.traces.from_engine import build_trace
 
     enabled = count_actions(system, report.enabled)
-    actions = (ActionCoverage(name, enabled[name], taken[name]) for name in taken)
+    actions = (ActionCoverage(name, enabled.get(name, 0), taken[name]) for name in taken)
     nearest = {
         goal.name: build_trace(system, search.path(goal.state)) for goal in goals if goal.state is not None
     }

@@ -24,7 +24,6 @@ from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_index.libraries import find_module, find_package
 from dscheck.checker.notation.constants import VariableOwner
-from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.revisions import is_user_class
 from dscheck.checker.notation.source import format_line, list_functions, read_model_file
@@ -54,7 +53,7 @@ def list_methods(model: Model) -> list[Method]:
 
     Those without source are left out.
     """
-    kinds = {unwrap(declared.function): declared.kind for declared in declared_in(type(model))}
+    kinds = {unwrap(declared.function): declared.kind for declared in model.layout.declared}
     classes: dict[FunctionType, tuple[type, type]] = {}
     for cls in list_classes(model):
         for owner in filter(is_user_class, cls.__mro__):

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.lost_marks import find_lost_marks
+from dscheck.checker.notation.lost_marks import find_displaced_marks, find_lost_marks
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.namesakes import describe_namesakes
 from dscheck.checker.notation.properties import SELECTABLE
@@ -64,6 +64,8 @@ def find_mistakes_in_source(
 ) -> Iterator[str]:
     """Yield the warnings that need no reachable states. `misannotated` is as for `Comparisons`."""
     yield from (lost.message for lost in find_lost_marks(type(system.model), Model))  # ineffective decorators
+    for cls in list_classes(system.model)[1:]:
+        yield from (lost.message for lost in find_displaced_marks(cls))
     methods = list_methods(system.model)
     comparisons = Comparisons(system, misannotated, is_complete=is_complete)
     checked = _select(methods, selected)

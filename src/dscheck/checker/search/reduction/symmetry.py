@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck._engine import Report
 from dscheck.checker.notation.copies import CopyMismatch
-from dscheck.checker.notation.marks import Declared, declared_in
+from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
 from dscheck.checker.notation.views import VIEW
@@ -308,7 +308,7 @@ def _find_obstacle(model: Model, request: Request) -> str:
 
 
 def list_unsupported(model: Model) -> Iterator[Declared]:
-    for declared in declared_in(type(model)):
+    for declared in model.layout.declared:
         # The goal of a @recoverable without parameters names no atom, so it is reachable from all states of
         # an orbit, or from none.
         is_common_goal = declared.kind == "recoverable" and not any(model.instances_of(declared))

@@ -133,8 +133,9 @@ class KeyUses:
             raise UnknownUseError
         else:
             arguments = list(map(self._stored.summarize, zip(*process.instances, strict=True)))
-        model = self._stored.summarize([self._system.model])
-        result = Interpreter(heap, function, is_invariant=kind == "always").run([model, *arguments])
+        if process is None or not process.is_of_node:
+            arguments.insert(0, self._stored.summarize([self._system.model]))
+        result = Interpreter(heap, function, is_invariant=kind == "always").run(arguments)
         if kind == VIEW:
             heap.observe_whole(result)
         heap.compare(result)

@@ -1,0 +1,333 @@
+"""Remote calls: a process calls a method of another node, which runs as a step of its own.
+
+    seen = yield from self.store.get("k")     one step runs the process up to the call,
+                                              one runs `get` at the store,
+                                              and one goes on with the result
+
+With a budget for losses, the second step may instead lose the request, lose the reply, or delay the request.
+The caller then gets a TimeoutError. A delayed request becomes a message, whose handler runs the method.
+
+Arguments and results are copied, as they are on a network.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Generator
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from enum import Enum
+from functools import wraps
+from inspect import GEN_CREATED, getgeneratorstate, iscoroutinefunction, isfunction, isgeneratorfunction
+from types import FrameType
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Concatenate,
+    Final,
+    NamedTuple,
+    ParamSpec,
+    Protocol,
+    Self,
+    TypeVar,
+    cast,
+)
+
+from dscheck._engine import NeedsTracking
+from dscheck.checker.notation.actions import choose, require
+from dscheck.checker.notation.adapters import is_copied_by_value
+from dscheck.checker.notation.codec import pack, unpack
+from dscheck.checker.notation.context import setting
+from dscheck.checker.notation.marks import REMOTE, Declared, list_remote_methods, mark_of
+from dscheck.checker.notation.messages import Message, format_route
+from dscheck.checker.notation.node_methods import generate_function
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.run import current_run, require_run
+from dscheck.checker.notation.source import format_line
+from dscheck.checker.notation.values import format_value
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+
+P = ParamSpec("P")
+N = TypeVar("N", bound=Node)
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+_NO_REPLIES: Final = (
+    AssertionError,
+    AttributeError,
+    NameError,
+    TypeError,
+    RecursionError,
+    ModelError,
+    NeedsTracking,
+    MemoryError,
+)
+"""These exceptions of a remote method end its step. Most are mistakes, which a lost reply must not hide."""
+
+
+class PendingCall(Awaitable[T_co], Protocol):
+    """What a call of a @remote method gives a process, which writes `await` or `yield from` before it."""
+
+    def __iter__(self) -> Generator[Any, Any, T_co]: ...
+
+
+def remote(method: Callable[Concatenate[N, P], T]) -> Callable[Concatenate[N, P], PendingCall[T]]:
+    """Mark a method of a node that processes call over a network: ``value = await self.store.get("k")``.
+
+    The method runs atomically, as a step of its own, and a `require` in it blocks the call. The caller gets a
+    copy of its result or exception. With `budget("lose", 1)`, the caller may get a TimeoutError instead. The
+    method has then run, or will never run, or runs at any later time.
+
+    Outside a process, and inside another remote method, it is an ordinary method.
+
+    Raises:
+        ModelError: The method is a generator, an `async def`, or has another mark.
+    """
+    if not isfunction(method) or mark_of(method):
+        raise ModelError("@remote: write it right above `def name(self, ...)`, without @action or the like")
+    if isgeneratorfunction(method) or iscoroutinefunction(method):
+        raise ModelError(
+            f"{method.__qualname__}: a @remote method runs atomically; write it with `def` and without "
+            "`yield`, and use require(...) to wait"
+        )
+
+    @wraps(method)
+    def call_remotely(node: Any, /, *arguments: Any, **keywords: Any) -> Any:
+        scope = _get_scope()
+        if scope is None or scope.is_in_method:
+            return method(node, *arguments, **keywords)
+        request = Request(method.__name__, arguments, tuple(keywords.items()))
+        return scope.make_call(node, request, sys._getframe(1))
+
+    vars(call_remotely)[REMOTE] = remote
+    return call_remotely
+
+
+@dataclass(frozen=True)
+class Caller:
+    """The node of a process, from its last start until its next crash. A service keeps it as a connection."""
+
+    node: Node | None
+    """None for a process without a node, which never crashes."""
+    crashes: int = 0
+    """How often the node had crashed before."""
+
+    @property
+    def has_crashed(self) -> bool:
+        """Whether the node has crashed since, even if it has restarted."""
+        return _count_crashes(self.node) != self.crashes
+
+    def __repr__(self) -> str:
+        return f"{self.node} after crash {self.crashes}" if self.crashes else str(self.node)
+
+
+def caller() -> Caller:
+    """Return the `Caller` of the current process, or in a @remote method, of the process that has called it.
+
+    Raises:
+        ModelError: No process is running.
+    """
+    scope = _get_scope()
+    if scope is None:
+        raise ModelError(
+            "caller() is for the processes of a model with @remote methods, and for those methods"
+        )
+    if scope.origin is not None:
+        return scope.origin
+    if scope.node and "crash" in scope.node.layout.budgets and not scope.node.layout.crash_counts:
+        raise ModelError("caller() is used by code that the model does not name; import it by its name")
+    return Caller(scope.node, _count_crashes(scope.node))
+
+
+def _count_crashes(node: Node | None) -> int:
+    place = None if node is None else node.layout.crash_counts.get(node)
+    return 0 if place is None else int(require_run(place).read(place))
+
+
+@dataclass(frozen=True)
+class Request:
+    method: str
+    arguments: tuple[Any, ...]
+    keywords: tuple[tuple[str, Any], ...]
+
+    def __repr__(self) -> str:
+        keywords = (f"{name}={format_value(value)}" for name, value in self.keywords)
+        return f"{self.method}({', '.join([*map(format_value, self.arguments), *keywords])})"
+
+
+class LateRequest(Message):
+    """A request whose caller has timed out."""
+
+    request: Request
+    origin: Caller
+    number: int
+    """The losses that were left, so that a network does not merge two equal requests."""
+
+    def __repr__(self) -> str:
+        return f"{self.request} {format_route(self.src, self.dst)}"
+
+
+class AnonymousLateRequest(LateRequest, anonymous=True):
+    """That of a process without a node."""
+
+
+class Fault(Enum):
+    """The options of a call while the budget for losses lasts."""
+
+    NONE = "no fault"
+    LOST_REQUEST = "the request is lost"
+    LOST_REPLY = "the reply is lost"
+    DELAY = "the request is delayed"
+
+    def __repr__(self) -> str:
+        return self.value
+
+
+class Reply(NamedTuple):
+    result: Any = None
+    error: Exception | None = None
+
+
+class CallRecord(NamedTuple):
+    """A remote call, for a trace."""
+
+    node: Node
+    request: str
+    reply: Reply | None
+    """None if the method has not run."""
+    fault: Fault
+
+
+recorded_calls: Final = ContextVar[list[CallRecord] | None]("the remote calls of a step", default=None)
+
+
+@dataclass
+class CallScope:
+    """A context manager around a step in which remote calls are made or run."""
+
+    node: Node | None
+    """That of the calling process."""
+    origin: Caller | None = None
+    """For a late request: its caller at that time."""
+    is_in_method: bool = False
+    run: object = field(default_factory=current_run)
+    _calls: list[tuple[Generator[Any, Any, Any], str]] = field(default_factory=list)
+    """Those that the step has made, each with its description."""
+
+    def __enter__(self) -> None:
+        self._token = _scope.set(self)
+
+    def __exit__(self, error_class: object, *_: object) -> None:
+        _scope.reset(self._token)
+        dropped = [text for call, text in self._calls if getgeneratorstate(call) == GEN_CREATED]
+        if dropped and error_class is None:
+            raise ModelError(
+                f"{dropped[0]} never runs; write `await` right before it, or `yield from` in a generator"
+            )
+
+    def make_call(self, node: Any, request: Request, frame: FrameType) -> Generator[Any, Any, Any]:
+        """Return the helper of a call that this frame makes."""
+        text = f"{node}.{request.method}(...)"
+        if not isinstance(node, Node):
+            raise ModelError(f"{type(node).__name__}.{request.method}: @remote is for the methods of a Node")
+        call = perform_call(node, _copy(request, f"an argument of {text}"))
+        self._calls.append((call, f"{text} ({format_line(frame.f_code.co_filename, frame.f_lineno)})"))
+        return call
+
+
+_scope: Final = ContextVar[CallScope | None]("the scope of remote calls", default=None)
+
+
+def _get_scope() -> CallScope | None:
+    scope = _scope.get()
+    return scope if scope is not None and scope.run is current_run() else None
+
+
+def _copy(value: T, context: str) -> T:
+    with setting(is_copied_by_value, True):
+        return cast(T, unpack(pack(value, context, keeps_sharing=True)))
+
+
+class _Execution:
+    """A context manager around the run of a remote method. It keeps an exception that is a reply."""
+
+    def __init__(self, origin: Caller | None = None) -> None:
+        scope = _get_scope()
+        self._scope = CallScope(scope and scope.node, origin, is_in_method=True)
+        self.error: Exception | None = None
+
+    def __enter__(self) -> Self:
+        self._scope.__enter__()
+        return self
+
+    def __exit__(self, error_class: object, error: BaseException | None, _traceback: object) -> bool:
+        self._scope.__exit__(error_class)
+        if isinstance(error, Exception) and not isinstance(error, _NO_REPLIES):
+            self.error = error
+        return self.error is not None
+
+
+def perform_call(node: Node, request: Request) -> Generator[Any, Any, Any]:
+    """The helper that a process runs for a call."""
+    yield
+    text, fault, reply = repr(request), _choose_fault(node), None
+    if fault is Fault.DELAY:
+        _send_late(node, request)
+    elif fault is not Fault.LOST_REQUEST:
+        result = None
+        with _Execution() as execution:  # the method is called here, where the audit of sets finds it
+            result = getattr(node, request.method)(*request.arguments, **dict(request.keywords))
+        reply = _copy(Reply(result, execution.error), f"the result of {node}.{request.method}(...)")
+    if (records := recorded_calls.get()) is not None:
+        records.append(CallRecord(node, text, _copy(reply, text), fault))
+    if reply is None or fault is not Fault.NONE:
+        reply = Reply(error=TimeoutError(f"{node}.{request.method}(...) got no reply"))
+    yield
+    if reply.error is not None:
+        raise reply.error
+    return reply.result
+
+
+def _choose_fault(node: Node) -> Fault:
+    """Spend the budget for the fault. A method runs only while the node is up and reachable."""
+    run, layout, fault = require_run(node), node.layout, Fault.NONE
+    budget = layout.budgets.get("lose")
+    if budget is not None and (remaining := run.read(budget)) > 0:
+        fault = choose(tuple(Fault))
+        if fault is not Fault.NONE:
+            run.write(budget, remaining - 1)
+    if fault in (Fault.NONE, Fault.LOST_REPLY):
+        require(node.up)
+        scope = _get_scope()
+        if scope and scope.node and layout.partition and (side := run.read(layout.partition)) is not None:
+            require((scope.node in side) == (node in side))
+    return fault
+
+
+def _send_late(node: Node, request: Request) -> None:
+    scope = _get_scope()
+    assert scope is not None
+    origin = Caller(scope.node, _count_crashes(scope.node))
+    number = require_run(node).read(node.layout.budgets["lose"])
+    if scope.node is None:
+        node.send(node, AnonymousLateRequest(request=request, origin=origin, number=number))
+    else:
+        scope.node.send(node, LateRequest(request=request, origin=origin, number=number))
+
+
+_LATE_HANDLER: Final = """
+def late_request(model, node, message):
+    request = message.request
+    with EXECUTION(message.origin):
+        getattr(node, request.method)(*request.arguments, **dict(request.keywords))
+"""
+
+
+def declare_late_handler(layout: Layout) -> Declared:
+    """Return the handler of late requests. The analyses of the model's code take it for the user's."""
+    cls = type(layout.remote_nodes[0])
+    function = generate_function(_LATE_HANDLER, list_remote_methods(cls)[0], EXECUTION=_Execution)
+    return Declared("receive", function.__name__, function, {"fair": True, "is_late_request": True}, cls)
