@@ -24,6 +24,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     UnknownUseError,
     Value,
     only,
+    select_iterators,
     unite,
 )
 
@@ -100,7 +101,7 @@ def _call_on_set(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
     members = given if name in ("add", "discard", "remove") else heap.iterate(given)
     heap.hash(members)
     if name in ("isdisjoint", "issuperset", "issubset", "intersection", "intersection_update"):
-        heap.observe(frozenset(one for one in given if one.cls is Iterator))  # these may stop early
+        heap.observe(select_iterators(given))  # these may stop early
     match name:
         case "add" | "update":
             heap.write(receiver, Part.ANY, members, "add")

@@ -417,7 +417,7 @@ class Expressions(ABC):
             heap.read(container, select_part(container, item_node), item_node)
             return
         heap.compare(item | heap.iterate(only(container)))
-        if container.cls is Iterator:  # the test may leave out the rest of its code
+        if container.is_iterator:  # the test may leave out the rest of its code
             heap.observe(only(container))
         elif container.cls in (str, bytes, Code):
             heap.fail()

@@ -15,7 +15,7 @@ from enum import EnumType
 from typing import Any
 
 from dscheck.checker.rules.audits.key_uses.stored import Stored
-from dscheck.checker.rules.audits.key_uses.summaries import Value, are_classes, is_record
+from dscheck.checker.rules.audits.key_uses.summaries import Value, are_classes, is_record_class
 from dscheck.checker.rules.filters.conditions import Condition
 from dscheck.checker.rules.filters.operands import UNKNOWN, Scope, compile_operand, is_plain
 
@@ -83,4 +83,4 @@ def restrict_classes(value: Value, wanted: Value) -> Value:
     if not are_classes(wanted):
         return value
     classes = tuple(one.constant for one in wanted)
-    return frozenset(one for one in value if not is_record(one.cls) or issubclass(one.cls, classes))
+    return frozenset(one for one in value if not is_record_class(one.cls) or issubclass(one.cls, classes))

@@ -34,6 +34,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Value,
     are_all,
     only,
+    select_iterators,
     unite,
 )
 
@@ -114,7 +115,7 @@ class Heap:
     def add(self, summary: Summary, part: Hashable, value: Value) -> None:
         """Extend a part, without counting that as an access."""
         # An iterator is analysed where it is created, so it must not be kept for later.
-        if part is not Part.SOURCE and any(one.cls is Iterator for one in value):
+        if part is not Part.SOURCE and select_iterators(value):
             raise UnknownUseError
         self._extend(summary, part, value)
         # Of 1 and True, a set or dict keeps the one that comes first.
@@ -131,7 +132,7 @@ class Heap:
         return any(len(part & NUMBERS) > 1 for part in (value, *columns))
 
     def pass_argument(self, frame: Summary, name: str, value: Value) -> None:
-        self.observe(frozenset(one for one in value if one.cls is Iterator))  # the callee may use it in parts
+        self.observe(select_iterators(value))  # the callee may use it in parts
         self._extend(frame, name, value)
 
     def _extend(self, summary: Summary, part: Hashable, value: Value) -> None:
@@ -202,9 +203,9 @@ class Heap:
                 return keys
             values = unite(map(self.get, dicts))
             return values if cls is ValuesView else self.create_tuple((ItemsView, summary), [keys, values])
-        if cls is Iterator:  # this uses it up
+        if summary.is_iterator:  # this uses it up
             self._note(summary, Access(Part.ANY, Mode.ORDERED, True), None)
-        if summary.is_container or cls is Iterator:
+        if summary.is_container or summary.is_iterator:
             return self.get(summary)
         if cls in (range, bytes, str):
             return STR if cls is str else INT
@@ -311,7 +312,7 @@ class Heap:
     def note_change_between_items(self, changed: Summary, iterables: Value) -> None:
         """As in `taken.update(m for m in bag if not taken)`, an iterator may see the earlier changes."""
         if changed in self._used_by_iterators:
-            self.observe(frozenset(one for one in iterables if one.cls is Iterator))
+            self.observe(select_iterators(iterables))
 
     def leave_loops(self, way: Exit) -> None:
         for loop in self.loops:

@@ -35,8 +35,9 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     UnknownUseError,
     Value,
     are_all,
-    is_record,
+    is_record_class,
     only,
+    select_iterators,
     unite,
 )
 
@@ -80,7 +81,7 @@ def _convert(code: Expressions, function: Any, call: Call) -> Value:
 def _find_class(code: Expressions, _: Any, call: Call) -> Value:
     """Only for records and nodes. The summary of another object may stand for a subclass or a proxy."""
     classes = {one.cls for one in unite(call.arguments)}
-    if len(call.arguments) != 1 or not all(is_record(cls) or issubclass(cls, Node) for cls in classes):
+    if len(call.arguments) != 1 or not all(is_record_class(cls) or issubclass(cls, Node) for cls in classes):
         raise UnknownUseError
     return code.heap.stored.summarize(classes)
 
@@ -192,7 +193,7 @@ def _apply_to_items(code: Expressions, function: Any, call: Call) -> Value:
     if len(call.arguments) != 2 or not isinstance(call.node, ast.Call):
         raise UnknownUseError
     heap, (applied, iterable) = code.heap, call.arguments
-    heap.observe(frozenset(one for one in iterable if one.cls is Iterator))  # its code runs between the calls
+    heap.observe(select_iterators(iterable))  # its code runs between the calls
     with heap.inside_iterator(), heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
         items = heap.iterate(iterable)
         results = code.call(
@@ -290,7 +291,7 @@ def _read_field(code: Expressions, function: Any, call: Call) -> Value:
             raise UnknownUseError
     heap, found = code.heap, unite(default)
     for record in records:
-        if not is_record(record.cls):
+        if not is_record_class(record.cls):
             raise UnknownUseError
         is_field = name in getattr(record.cls, "__dataclass_fields__", ())
         if is_field or hasattr(record.cls, name):

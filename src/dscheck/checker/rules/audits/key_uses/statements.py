@@ -35,6 +35,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Value,
     are_all,
     only,
+    select_iterators,
     unite,
 )
 from dscheck.checker.rules.filters.operands import UNKNOWN
@@ -467,7 +468,7 @@ class Interpreter(Expressions):
                 source = argument
         items = heap.iterate(value := self.evaluate(source))
         # Only the code of an iterator runs between the iterations.
-        if source is not iterable or not any(one.cls is Iterator for one in value):
+        if source is not iterable or not select_iterators(value):
             loop.accesses.clear()
             loop.exits.clear()
             for container in heap.resolve_views(value) if source is iterable else NOTHING:
@@ -489,7 +490,7 @@ class Interpreter(Expressions):
         names = _find_bound(*(generator.target for generator in node.generators))
         # The names are added after the first iterable, which belongs to the enclosing scope.
         scope = Scope(self.heap.create(node, Frame), frozenset(), self.scope.function, self.scope)
-        with self._inside(scope), self.heap.inside_iterator() if result.cls is Iterator else nullcontext():
+        with self._inside(scope), self.heap.inside_iterator() if result.is_iterator else nullcontext():
             self._generate(node, node.generators, names, result)
         return only(result)
 

@@ -6,7 +6,7 @@ The objects are either those at one position of a variable or constant, or those
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Hashable, ItemsView, Iterable, KeysView, Sequence, ValuesView
+from collections.abc import Hashable, ItemsView, Iterable, Iterator, KeysView, Sequence, ValuesView
 from dataclasses import dataclass, is_dataclass
 from enum import Enum, auto
 from types import NoneType
@@ -60,6 +60,10 @@ class Summary:
         return issubclass(self.cls, (tuple, *LISTS))
 
     @property
+    def is_iterator(self) -> bool:
+        return self.cls is Iterator
+
+    @property
     def is_container(self) -> bool:
         return self.is_sequence or self.cls in (*DICTS, *SETS)
 
@@ -87,7 +91,11 @@ def unite(values: Iterable[Value]) -> Value:
     return NOTHING.union(*values)
 
 
-def is_record(cls: type) -> bool:
+def select_iterators(value: Value) -> Value:
+    return frozenset(summary for summary in value if summary.is_iterator)
+
+
+def is_record_class(cls: type) -> bool:
     return is_dataclass(cls) or hasattr(cls, "_fields")
 
 
