@@ -340,6 +340,8 @@ class Group:
         self.number = rules.add_group()
         self.places: list[Place] = []
         self.slots: list[int] = []
+        self._state_length = 0
+        """The length of the shortest state that has all these slots."""
         self.ranked_count = 0
         """The number of places whose order the engine knows."""
         self._next: dict[int, Observation] = {}
@@ -352,6 +354,7 @@ class Group:
     def join(self, slot: Slot) -> None:
         self.places.append(slot.place)
         self.slots.append(slot.number)
+        self._state_length = max(self._state_length, slot.number + 1)
         self._rules.extend_group(self.number, slot.number)
 
     def next(self, after: int) -> Observation:
@@ -367,16 +370,15 @@ class Group:
 
     def list_positions(self, state: State) -> list[int]:
         """Return the position of each member, from 1."""
-        try:
-            return list(compress(count(1), map(state.__getitem__, self.slots)))
-        except IndexError:  # the state is older than a slot
-            return self.list_positions(pad_state(state, max(self.slots) + 1))
+        return list(self._iterate_positions(0, state))
 
     def _find_member(self, after: int, state: State) -> int:
-        try:
-            return next(compress(count(after + 1), map(state.__getitem__, self.slots[after:])), 0)
-        except IndexError:
-            return self._find_member(after, pad_state(state, max(self.slots) + 1))
+        return next(self._iterate_positions(after, state), 0)
+
+    def _iterate_positions(self, after: int, state: State) -> Iterator[int]:
+        if len(state) < self._state_length:  # the state is older than a slot
+            state = pad_state(state, self._state_length)
+        return compress(count(after + 1), map(state.__getitem__, self.slots[after:]))
 
     def observations(self) -> set[int]:
         return {self.size.number, *(observation.number for observation in self._next.values())}
