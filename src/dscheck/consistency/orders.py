@@ -23,7 +23,7 @@ from dscheck.consistency.linearizability.replay import replay, respects_processe
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.histories.history import NEVER, OK, History
+from dscheck.histories.history import OK, History
 from dscheck.specifications.register import MultiRegister
 
 REAL_TIME_LEVELS: Final = ("linearizable", "strict-serializable")
@@ -86,9 +86,13 @@ def find_order_before(
         if subject.level == "linearizable" and completed:
             key, end = subject.history.key[completed[0]], int(subject.history.returned[completed].max())
             object_ = search.operations.keys.index(key) if subject.specification.keyed else 0
-            # The sweep also orders the reads that are still open. It is used if it was fast enough before.
-            until, last = (NEVER, 2 * len(subject.history)) if witness.order else (end - 1, None)
-            prefixes = search.find_longest_prefixes(budget.remaining(), [object_], until=until, last=last)
+            limits = budget.remaining()
+            if witness.order:
+                # The sweep was fast enough before, so it is used again: it also orders the open reads.
+                all_events = 2 * len(subject.history)
+                prefixes = search.find_longest_prefixes(limits, [object_], last=all_events)
+            else:
+                prefixes = search.find_longest_prefixes(limits, [object_], until=end - 1, last=None)
             rows = prefixes[0].order if prefixes else []
         return _build_order(history, subject, subject.level, rows, budget) if rows else None
     return None

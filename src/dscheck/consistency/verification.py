@@ -202,7 +202,8 @@ class Verification(Outcome):
         return [result for result in self._requested if result.verdict is Verdict.UNDECIDED]
 
     @property
-    def _question(self) -> str:
+    def _ambiguity(self) -> str:
+        """What is unclear in the input, if a violation disappears under another reading of it."""
         return next((result.question for result in self._requested if result.question), "")
 
     def _list_undecided(self) -> list[str]:
@@ -271,10 +272,10 @@ class Verification(Outcome):
             )
             return f"{verb} {join_with_and(violated)}"
         if self._is_blocked_by_account:
-            return f"is undecided: {self.account.obstacle}"
+            return f"is undecided: {self._why_undecided}"
         levels = [result.level for result in self._undecided]
         scope = "" if len(levels) == len(self._requested) else f" for {join_with_and(levels)}"
-        return f"is undecided{scope}: {shorten_words(self._explain_undecided())}"
+        return f"is undecided{scope}: {shorten_words(self._why_undecided)}"
 
     @property
     def _has_noun_level(self) -> bool:
@@ -284,12 +285,14 @@ class Verification(Outcome):
 
     @property
     def _is_blocked_by_account(self) -> bool:
-        """Whether the account's obstacle is the main reason for being undecided."""
-        return self.verdict is Verdict.UNDECIDED and bool(self.account.obstacle) and not self._question
+        """Whether `_why_undecided` is a doubt of the account, which concerns all levels."""
+        return self.verdict is Verdict.UNDECIDED and bool(self.account.obstacle) and not self._ambiguity
 
-    def _explain_undecided(self) -> str:
+    @property
+    def _why_undecided(self) -> str:
+        """The main reason: an ambiguity of the input, else a doubt of the account, else that of a level."""
         reasons = (result.undecided_reason for result in self._undecided)
-        return self._question or next(reasons, "no level was checked")
+        return self._ambiguity or self.account.obstacle or next(reasons, "no level was checked")
 
     def report(self, *, verbose: bool = False) -> Report:
         """Return the verdict, the evidence, the levels and the account.
@@ -300,11 +303,11 @@ class Verification(Outcome):
             remedy = choose_remedy([self.abort_cause])
             steps = [] if remedy is Remedy.OTHER_LEVEL else [Fact("next", format_remedy(remedy))]
             return Report(self.sentence(), self.verdict, [Facts(steps)])
-        # With an obstacle, and without an anomaly or an ambiguity, all levels are undecided for the same
+        # With a doubt, and without an anomaly or an ambiguity, all levels are undecided for the same
         # reason. Their table would then add nothing.
         is_of_levels = len(self.requested_levels) > 1 and any(one.level for one in self.account.untested)
         is_violated = self.verdict is Verdict.VIOLATED
-        do_levels_matter = is_violated or self._question or is_of_levels or not self.account.obstacle
+        do_levels_matter = is_violated or self._ambiguity or is_of_levels or not self.account.obstacle
         groups = group_anomalies(self.level_results, self._explained_levels)
         levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
@@ -388,8 +391,8 @@ class Verification(Outcome):
 
     def _format_levels(self, *, verbose: bool) -> Iterator[Line]:
         shown = self.level_results if verbose else self._requested
-        is_in_headline = self.verdict is Verdict.UNDECIDED and (self._question or not self.account.obstacle)
-        known_reason = self._explain_undecided() if is_in_headline and not verbose else ""
+        is_in_headline = self.verdict is Verdict.UNDECIDED and not self._is_blocked_by_account
+        known_reason = self._why_undecided if is_in_headline and not verbose else ""
         if verbose or self._needs_level_rows:
             yield from level_table.format_levels(shown, self.requested_levels, known_reason)
         if not verbose and self.verdict is not Verdict.VIOLATED:
