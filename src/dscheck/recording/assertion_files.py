@@ -46,7 +46,9 @@ class _File:
     """The processes that waited for its lease. Several that open it at the same moment share it."""
 
     def has_overwriting_opener(self) -> bool:
-        for process in self.openers if len(self.openers) > 1 else ():
+        if len(self.openers) < 2:
+            return False
+        for process in self.openers:
             for descriptor in map(Path, glob(f"/proc/{process}/fd/*")):
                 with suppress(OSError):
                     if descriptor.samefile(self.path):
@@ -54,6 +56,19 @@ class _File:
                         if not int(words[words.index("flags:") + 1], 8) & os.O_APPEND:
                             return True
         return False
+
+
+def _list_lease_breakers(path: Path) -> list[str]:
+    """Return the ids of the processes whose `open` waits for the lease on a file; none if that is unknown.
+
+    /proc/locks names the file by its inode, and has a line with an arrow below it for each such process.
+    """
+    try:
+        locks, inode = Path("/proc/locks").read_text("utf-8"), path.stat().st_ino
+    except OSError:
+        return []
+    lease = re.search(rf":{inode} .*(\n.*->.*)*", locks)
+    return re.findall(r"BREAKER +\w+ +(\d+)", lease[0]) if lease else []
 
 
 class AssertionFiles:
@@ -95,10 +110,7 @@ class AssertionFiles:
                 for descriptor, file in list(self._leases.items()):
                     if fcntl.fcntl(descriptor, fcntl.F_GETLEASE) == fcntl.F_UNLCK:
                         self._link_new_file(file.node, file.link, file.user)
-                        with suppress(OSError):
-                            locks = Path("/proc/locks").read_text("utf-8")
-                            waiting = re.search(rf":{file.path.stat().st_ino} .*(\n.*->.*)*", locks)
-                            file.openers = re.findall(r"BREAKER +\w+ +(\d+)", waiting[0]) if waiting else ()
+                        file.openers = _list_lease_breakers(file.path)
                         self._release(descriptor)
             signal.sigwait([signal.SIGURG])
 
