@@ -34,9 +34,33 @@ def test_a_topic_has_several_spellings(topic: str) -> None:
     assert dscheck("guide", topic).stdout.startswith("# A first model")
 
 
+def test_a_topic_may_be_several_words() -> None:
+    assert dscheck("guide", "first", "model").stdout.startswith("# A first model")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("words", "topic"),
+    [("timeout", "clocks"), ("Deadlocks", "properties"), ("random walk", "large-models")],
+)
+def test_the_pages_with_a_keyword_or_heading_are_listed(words: str, topic: str) -> None:
+    done = dscheck("guide", *words.split())
+    assert done.exit_code == 0
+    assert topic in re.findall(r"(?m)^dscheck guide (\S+)", done.stdout)
+
+
+def test_the_only_page_with_all_words_is_printed() -> None:
+    assert dscheck("guide", "retry", "drift").stdout == dscheck("guide", "clocks").stdout
+
+
 @pytest.mark.parametrize(
     ("topic", "advice"),
-    [("livenes", "Did you mean liveness?"), ("../LICENSE", "no topic"), ("", "dscheck guide topics")],
+    [
+        ("livenes", "Did you mean liveness?"),
+        ("../LICENSE", "no topic"),
+        ("", "dscheck guide topics"),
+        ("timeout zebra", "no topic"),
+    ],
 )
 def test_an_unknown_topic_gets_advice(topic: str, advice: str) -> None:
     done = dscheck("guide", topic)

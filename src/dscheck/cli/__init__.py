@@ -14,6 +14,7 @@ A command parses its options, calls the Python function that does the work, and 
     import_guard.py    Ctrl-C during imports
     size_advice.py     advice on a model's size, for `explore` and `mutate`
     model_search.py    `models --search`
+    manual_search.py   finds the pages for the words of `guide`
     run_level.py       a remark of `verify` on the level that a recorded run requested
 
 A *model reference* is the text that names a model: `raft`, `./mine.py` or `./mine.py:Mine`.

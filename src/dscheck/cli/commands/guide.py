@@ -13,6 +13,7 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.group import main
+from dscheck.cli.manual_search import name_topic, search_pages
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import write_stream
 from dscheck.common.spelling import resolve_name, suggest
@@ -24,14 +25,26 @@ _ONLY_FOR_THE_SITE: Final = re.compile(r"\A---\n.*?\n---\n+|^<!--.*?-->\n+|^!\[.
 
 
 @click.command(cls=SectionedCommand)
-@click.argument("topic", default="guide")
-def guide(topic: str) -> None:
-    """Print a one-page guide to dscheck, or the manual's page on TOPIC. `dscheck guide topics` lists them."""
-    pages = {_name_topic(page.as_posix()): page for page in sorted(_MANUAL.rglob("*.md"))}
-    name = resolve_name(_name_topic(topic), [*pages, "topics"])
+@click.argument("words", nargs=-1, metavar="[TOPIC]...")
+def guide(words: tuple[str, ...]) -> None:
+    """Print a one-page guide to dscheck, or the manual's page on TOPIC. `dscheck guide topics` lists them.
+
+    Other words are searched for in the manual's index and headings. If several pages have them all, those
+    are listed.
+    """
+    topic = " ".join(words) if words else "guide"
+    pages = {name_topic(page.as_posix()): page for page in sorted(_MANUAL.rglob("*.md"))}
+    name = resolve_name(name_topic(topic), [*pages, "topics"])
     if name is None:
-        advice = suggest(topic, [*pages, "topics"], "dscheck guide topics")
-        raise click.UsageError(f"there is no topic {topic!r}. {advice}")
+        matches = search_pages(topic, {name: page.read_text("utf-8") for name, page in pages.items()})
+        if not matches:
+            advice = suggest(topic, [*pages, "topics"], "dscheck guide topics")
+            raise click.UsageError(f"there is no topic {topic!r}. {advice}")
+        if len(matches) > 1:
+            for name, phrase in matches.items():
+                write_stream(f"dscheck guide {name:26} {phrase}\n")
+            return
+        [name] = matches
     if name == "topics":
         for name, page in pages.items():
             title = re.findall(r"(?m)^# (.*)", page.read_text("utf-8"))[0]
@@ -51,14 +64,10 @@ def guide(topic: str) -> None:
             write_stream("\n" + "".join(_list_fields(json.loads(file.read_bytes()), file.name.split(".")[0])))
 
 
-def _name_topic(path: str) -> str:
-    return Path(path.partition("#")[0].replace("catalogue/index", "catalogue")).stem
-
-
 def _format_link(link: re.Match[str]) -> str:
     if link[2] is None:
         return link[1]
-    topic = _name_topic(link[2])
+    topic = name_topic(link[2])
     is_model = any(_PACKAGE.glob(f"models/{Path(link[2]).parent.name}/{topic}.py"))
     return f"{link[1]} (dscheck {'models' if is_model else 'guide'} {topic})"
 
