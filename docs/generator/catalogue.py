@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from functools import cache
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
@@ -21,6 +20,7 @@ from dscheck.cli.loading import load
 OVERVIEW_MARKER: Final = "<!-- the catalogue -->"
 """The marker that is replaced with the overview of all models."""
 
+_INCIDENTS: Final = Path(__file__).parents[1] / "catalogue" / "incidents.md"
 _SMALL: Final = 40
 """A state graph with more states is not drawn."""
 _STEPS: Final = ("action", "receive")
@@ -74,15 +74,21 @@ def overview() -> str:
     return "\n\n".join(part for topic, names in _topics() for part in _topic(topic, names))
 
 
-@cache
-def pages() -> Mapping[str, str]:
-    """Yield the path and content of every generated file."""
-    return {
-        path: content
-        for topic, names in _topics()
-        for name in names
-        for path, content in _files(f"catalogue/{topic}", name)
-    }
+def pages(show_progress: Callable[[str], None]) -> Mapping[str, str]:
+    """Return the content of each generated file by its path. Searching all mutants takes minutes."""
+    topics = {name: topic for topic, names in _topics() for name in names}
+    files: dict[str, str] = {}
+    for number, (name, topic) in enumerate(topics.items(), start=1):
+        show_progress(f"Searching the mutants of {name} (model {number} of {len(topics)})")
+        files.update(_files(f"catalogue/{topic}", name))
+    return files
+
+
+def list_inputs() -> list[Path]:
+    """Return the files that decide `pages`: dscheck with its engine, this generator, and the incidents."""
+    package = Path(models.__file__).parents[1]
+    files = [*package.rglob("*"), *Path(__file__).parent.glob("*.py"), _INCIDENTS]
+    return [file for file in files if file.is_file() and "__pycache__" not in file.parts]
 
 
 def _topics() -> list[tuple[str, list[str]]]:
@@ -139,7 +145,7 @@ def _page(
 
 def _incidents(name: str) -> Iterator[str]:
     """Yield the incidents whose commands name the model."""
-    incidents = (Path(__file__).parents[1] / "catalogue" / "incidents.md").read_text("utf-8")
+    incidents = _INCIDENTS.read_text("utf-8")
     lines = [line for line in incidents.splitlines() if f"`dscheck explore {name} " in line]
     if rows := [line.strip("| ").split(" | ") for line in lines]:
         yield "## Incidents"

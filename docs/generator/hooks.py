@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import logging
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import catalogue
 import json_fields
 import options
+import page_cache
 import pictures
 from mkdocs.structure.files import File
 
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
     from mkdocs.structure.files import Files
 
 _log: Final = logging.getLogger("mkdocs.hooks.dscheck")
+_CACHE: Final = Path(__file__).parents[2] / "dist" / "site-cache"
 _REFERENCES: Final = {"reference/command-line.md": options.render, "reference/json.md": json_fields.render}
 _NAMED_FENCE: Final = re.compile(r"^```(\w+) ([\w.-]+)$", re.MULTILINE)
 _FETCHED: Final = re.compile(
@@ -34,7 +37,8 @@ def on_config(config: MkDocsConfig) -> None:
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
     """Add the generated files."""
-    for path, content in {**pictures.styles(), **catalogue.pages()}.items():
+    pages = page_cache.load_or_generate(_CACHE, catalogue.list_inputs(), lambda: catalogue.pages(_log.info))
+    for path, content in {**pictures.styles(), **pages}.items():
         files.append(File.generated(config, path, content=content))
 
 
