@@ -15,6 +15,8 @@
 //!
 //! The scheduler refills `reads_left` each time that it resumes a thread. So a thread that polls the clock in
 //! a loop still stops regularly.
+//!
+//! About one read in 50 stops.
 
 use std::ffi::CStr;
 use std::fs::{File, Metadata};

@@ -14,6 +14,9 @@
 //!
 //! Under `saves_stops`, the calls that close a descriptor are trapped. A duplicate is then kept until that
 //! call, which saves three system calls at most stops.
+//!
+//! Docker's `--cap-add SYS_PTRACE` allows `pidfd_getfd`. If no descriptor can be had, as when the program has
+//! none free or has changed its user, the report lists that as denied.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;

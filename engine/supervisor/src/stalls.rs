@@ -7,6 +7,9 @@
 //! Such code may make no system call, but it often reads the wall clock, for a log or a metric. So all reads
 //! of a clock are trapped while a stall waits for one. The monotonic clock does not count, because runtimes
 //! read it far more often than their programs do.
+//!
+//! Linux can delay a thread at any instruction, for example at a page fault, so such a stall can really
+//! happen.
 
 use syscalls::Sysno;
 

@@ -49,7 +49,10 @@ STOP_REASONS: Final = {
 }
 """How a report says why a check stopped early."""
 _SIGNAL: Final = getattr(signal, "SIGXCPU", signal.SIGABRT)
-"""The watchdog's signal. Windows lacks SIGXCPU; there, no signal is sent, and only its handler is called."""
+"""The watchdog's signal, which test runners do not use.
+
+Windows lacks SIGXCPU; there, no signal is sent, and only its handler is called.
+"""
 _GRACE_SECONDS: Final = 1.0
 """Time past the limit in which a check may still stop by itself."""
 _GRACE_MEMORY_FACTOR: Final = 1.05

@@ -15,6 +15,9 @@ Elsewhere it kills the server's process group.
 
 The supervisor exits when no descendant is left, or the command has failed. On SIGTERM, it kills the tree
 first. Its exit status is the server's, as a shell reports it.
+
+`PR_SET_PDEATHSIG` would not be enough: it reaches only a direct child. Nor would a process group, which a
+process can leave with `setsid`.
 """
 
 from __future__ import annotations

@@ -17,6 +17,8 @@ finish its setup, so they are not held forever. During a setup, a message is del
 
 Without the rule `orders_setup`, the peers' messages are held in every setup, until its end or half of
 `init_timeout`.
+
+A `topology` that fails after a restart is repeated.
 """
 
 from __future__ import annotations

@@ -7,7 +7,9 @@ The main path is:
     _send         parses a line of its output, and gives the message to the network
 
 A turn is expensive, so the machine may run up to 10 ms ahead of the run's clock. That only delays its input,
-as a slower network would. But it must not run past one of its faults.
+as a slower network would. But it must not run past one of its faults. The lead is one mean latency (0.2 to
+5 ms), and more only while it gets no input. Shortly before one of its faults, or while a fault waits for a
+trigger, it is at most 0.2 ms.
 """
 
 from __future__ import annotations

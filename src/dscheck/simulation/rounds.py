@@ -10,7 +10,8 @@ off". A round that begins at the end of that interval, its deadline, has no caus
     2.50 s   there was no new broadcast, so round 3 aims at the busiest node, or at a random one
 
 A round may also move the next calls forward, so that they reach the target just before or after its faults
-begin. Each fault becomes an ordinary step of the run's plan, so replay and shrinking need nothing from here.
+begin; with `--rate`, only those of the next second. Each fault becomes an ordinary step of the run's plan, so
+replay and shrinking need nothing from here.
 
 The chances and ranges in this module are heuristics. A change of one, or of the order of the draws, changes
 the run of every seed.

@@ -8,6 +8,24 @@ one class of bugs. For example, `_change_leaders` gives this rule:
 
 A style is a function that yields rules, and draws their parameters. It uses only faults that the user chose;
 a rule that is left without a fault is dropped. The numbers are heuristics.
+
+    style                     aims at, for example
+    _mix                      a crash while a node joins
+    _change_leaders           a wrong rule for entries that were only partly replicated
+    _contend                  a transaction that overtakes another, or a timeout during a commit
+    _crash_during_work        a reply that comes before its sync, or a torn record
+    _fail_disks               a sync that is repeated after an error
+    _pause_phases             a lock that has expired before it is used
+    _overlap_leaders          an old leader that serves reads beside the new one
+    _interrupt_phases         a vote that counts twice
+    _reorder                  a late message that undoes a newer one
+    _restart_the_bridge       a vote that is not persisted, or an entry that is acknowledged before its sync
+    _restart_between_phases   a promise that is not persisted
+    _crash_during_stall       a checkpoint that another thread takes in the middle of an update
+    CATCH_UP                  an epoch that is saved before the entries that belong to it
+
+A forgotten vote matters only if two quorums have no other node in common. Restarts of random nodes hardly
+ever meet that condition, which is why two styles cut the other links first.
 """
 
 from __future__ import annotations

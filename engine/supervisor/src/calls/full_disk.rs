@@ -5,6 +5,8 @@
 //! truncating, renaming and deleting always succeed.
 //!
 //! Each failure ends the turn, as the errors of `disk_errors` do.
+//!
+//! The first write that needs space may instead be cut short at the end of a block.
 
 use std::fs::{self, File};
 use std::io;

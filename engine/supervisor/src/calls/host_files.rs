@@ -2,8 +2,9 @@
 //!
 //! * Some files, such as /etc/hosts, have a *fixed* version, which `open` and `stat` show instead.
 //! * The others are listed when they are first opened or executed, so that a replay can compare them.
-//! * A thread's consecutive calls on such files are a *series*, which the scheduler counts as one call. These
-//!   two imports thus take the same time, and leave the same random numbers:
+//! * A thread's consecutive calls on such files are a *series*, which the scheduler counts as one call: no
+//!   time passes between them, and no other thread runs. These two imports thus take the same time, and
+//!   leave the same random numbers:
 //!
 //! ```text
 //! stat(/a/raft.py)  open(/a/raft.pyc)  read  read

@@ -9,6 +9,8 @@
 //! chdir, open with O_NOFOLLOW      becomes a copy                 becomes a folder of links
 //! getdents64                       has an unknown type            has an unknown type
 //! ```
+//!
+//! Only `node_modules` stays a visible link, since Node.js resolves the path of each module.
 
 use std::fs;
 use std::io;

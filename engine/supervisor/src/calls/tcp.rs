@@ -13,6 +13,9 @@
 //! ```
 //!
 //! Machines have only IPv4 addresses for each other, which a dual-stack socket sees as `::ffff:127.77.0.2`.
+//!
+//! An unconnected TCP socket with the same options lets the kernel check each `bind`. Source ports come from
+//! a counter, so that they repeat.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

@@ -3,6 +3,8 @@
 //! UDP has no timers, so these are the kernel's own sockets, and a datagram within the machine needs no
 //! simulation. The supervisor only chooses the ephemeral ports, which would be random, and turns a datagram
 //! to another machine into a segment.
+//!
+//! That machine's supervisor injects it through a raw socket.
 
 use std::fs::File;
 use std::io;

@@ -7,6 +7,10 @@
 //! read(f)                     "new"
 //! the program restarts        `evict_failed_blocks` brings the old data back
 //! ```
+//!
+//! A descriptor that is opened after the failure gets no error. A write to a failed block makes the next sync
+//! write that whole block. After the restart, appended blocks are cut off, or are holes if a later one was
+//! written.
 
 use std::collections::HashSet;
 use std::fs::{File, Metadata};

@@ -12,6 +12,9 @@
 //!
 //! A block is *failed* if a sync could not write it. Linux then marks its page as clean: reads still return
 //! the new data, but no later sync writes it, unless the program writes to that block again.
+//!
+//! The copy leaves out the file's holes. If the file has had a shared mapping, a sync cannot rely on the
+//! noted blocks alone.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

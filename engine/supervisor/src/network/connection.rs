@@ -5,6 +5,10 @@
 //!
 //! * Enough of it makes the program's socket unwritable, while it connects or its send buffer is full.
 //! * One byte always stays. Closing this end with that byte unread gives the program `ECONNRESET`.
+//!
+//! If another error is due, the supervisor translates that one. A write is copied from the program's memory
+//! into a segment, as far as the simulated send buffer has space. A `close` is noticed by polling this end
+//! once all threads wait, and the kernel then shows whether data was unread.
 
 use std::collections::VecDeque;
 use std::fs::File;

@@ -9,6 +9,9 @@ Evaluating a failed condition again could send its requests again. So `assert pa
 That also runs under `python -O`. A call such as unittest's `assertEqual`, and `raise AssertionError`, run
 within `with Evaluation(...)`. Each `except` reports any other AssertionError that it catches. A function
 without source code stays as it is.
+
+The counts show whether a run has reached any assertion, and so has tested something. A trace function could
+count too, but would slow down every call, and displace debuggers.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ further host, after those of the nodes, is for clients that open their own socke
 
 The namespaces are anonymous, so the kernel removes them when dscheck's last process exits. The machine's own
 interfaces and firewall rules are never changed.
+
+A client that uses `open_connection` connects from inside its node's namespace, so it still reaches an
+isolated leader. All this also works in a user namespace.
 """
 
 from __future__ import annotations

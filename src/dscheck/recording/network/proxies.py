@@ -5,7 +5,7 @@ listens there, and forwards each connection to 7001. It knows the sending and th
 cut, delay or reset the traffic between two hosts.
 
 This only works for systems whose nodes can advertise a different address, and it cannot affect individual
-packets. A single node has no peers, so there the faults act between the node and its clients.
+packets. A single node has no peers, so it always gets a proxy, whose faults act between it and its clients.
 """
 
 from __future__ import annotations

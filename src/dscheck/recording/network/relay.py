@@ -14,6 +14,9 @@ This script reads JSON lines, and exits when its standard input is closed. A ses
         probabilities for each chunk of data.
 
 A TCP stream cannot lose bytes, so data on a cut link waits until the link is healed.
+
+The process that has connected is the owner of the socket, from /proc/net/tcp or `lsof`. A connection from an
+unknown one is closed.
 """
 
 from __future__ import annotations

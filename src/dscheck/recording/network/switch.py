@@ -12,6 +12,8 @@ spare. Each line of input is a JSON object that replaces the active faults:
 
 The reply is the number of packets that faults have affected so far. The switch exits when its standard input
 is closed, which also removes the devices.
+
+To reset a connection, it drops a packet and forges a TCP reset to each side.
 """
 
 from __future__ import annotations

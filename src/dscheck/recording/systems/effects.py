@@ -6,6 +6,9 @@
 Calls and requests are nested `Request`s. A NoEffect becomes *partial* if the user's code may have written
 before the request that raises it. dscheck's own methods are trusted, and so is a NoEffect that the user's
 code raises about itself, unless it stands for a refused connection.
+
+No audit event shows a send, so a profile function follows the user's method until its first. Under a
+profiler, all such refusals are indeterminate.
 """
 
 from __future__ import annotations

@@ -20,6 +20,11 @@ Every process here ends when its socket is closed.
 
 An isolated machine runs in Linux namespaces of its own, where folders such as /tmp are private and empty. The
 entries of the real folders that the program needs, such as /tmp/raft, are mounted into them.
+
+Each program is started anew, which for an interpreter is most of a run's cost. Forking one that has already
+started would be faster. But the copy would keep the times and random bytes that the original had read, so ids
+made from them would repeat, which is a false alarm. Forking before those reads would save little, since
+CPython draws its hash seed first of all.
 """
 
 from __future__ import annotations

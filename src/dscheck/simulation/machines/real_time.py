@@ -5,6 +5,9 @@ its input and polls its output, once a millisecond. A pause is SIGSTOP.
 
 In this file, the supervisor is not the engine's tracer, but `recording/supervisor.py`: a small parent process
 that starts the program, reports its exit, and kills it if dscheck dies.
+
+Polling makes the triggers of faults inexact. Each program has its own working folder and `TMPDIR`. The faults
+`clock`, `power` and `disk-error` are not injected, so a simulation that asks for them cannot pass.
 """
 
 from __future__ import annotations

@@ -11,6 +11,9 @@ it. The recovery phase then decides the verdict.
 
 Calls are expensive, and idle time is cheap. So an episode has few calls. Each call and fault becomes an
 ordinary step of the run's plan, so replay and shrinking need nothing from here.
+
+A run has several episodes because start-up takes about half of a short run. Each attempt at `@eventually`
+between two of them is a call of the plan, with `is_check`.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ in Raft is killed directly after its vote, the run has the features
 among others. Routine events, such as further heartbeats, are left out of the sequences. The files that a node
 leaves give features too: `log-7` and `log-8` give `("file", "log-0", "2")`. There "log-0" is their name with
 each number replaced by 0, and "2" is the bit length of the count of such files, as a rough measure of it.
+
+The events are the kinds of message that a node sent and received, writes, renames, a loss of unsynced data,
+and crashes. One is routine if the node has just had it, and has not crashed since.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 The supervisor passes a command's output and its exit status on as chunks of the log with a prefix; see its
 `streams.rs`.
+
+A command is a further process of the node's machine, whose exit ends only the turn.
 """
 
 from __future__ import annotations

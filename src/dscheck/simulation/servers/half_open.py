@@ -7,8 +7,15 @@ about that, it never converges. But a correct replica may rely on a timer that i
 * The program's own timeouts are unknown, and waiting for them would slow down most runs with `power`. So a
   run is repeated with such a wait only if it has not recovered, or if a late replica may explain its failure.
 
-Idle nodes get 3 hours. For busy ones that would take too long, so their wait is cut short. If a replica then
-lags, the run is undecided.
+The report lists the early probes as an assumption. A server that relies on its next write needs nothing,
+since the rebooted node answers with a reset.
+
+The wait lasts for `--recovery-timeout`, and then for up to 5,000 further events or 3 hours. A node that keeps
+its connection for the 3 hours is taken to have no timeout, and the report says so. Busy nodes reach the limit
+on events first. A replica that then lags makes the run undecided, unless its node has only leaked the
+connection, and uses as many others to that port as before. So does a write that no final read has, since it
+may be on a node that serves no reads. The violation of a level that does not depend on final reads still
+counts.
 """
 
 from __future__ import annotations

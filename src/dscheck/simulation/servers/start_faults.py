@@ -2,6 +2,8 @@
 
 A fault waits for its point until its node receives a request. So it never interrupts one of the test's own,
 which need not tolerate that. The workload prepares its data only when these faults are over.
+
+A node that exits after such a fault, or is not ready within twice `--start-timeout`, has failed.
 """
 
 from __future__ import annotations

@@ -13,6 +13,9 @@ datagram, which is delivered as often as it arrives.
 The host of an end that is gone answers segments for it with RESET.
 
 The buffers are in each node's supervisor, which exchanges notices with the transport; see `Kind`.
+
+Sending no acknowledgements halves the traffic, and keeps them out of diagrams. A supervisor learns of them
+with its next input, and gets a turn for them only if its send buffer is full.
 """
 
 from __future__ import annotations

@@ -11,6 +11,9 @@
 //! An indeterminate transaction is *optional* if only ambiguous reads may have seen it. It is concurrent with
 //! all later ones, which makes the whole polygraph quadratic. Here it is soon left out, unless a retry needs
 //! its value, and commits at the end of the history.
+//!
+//! Solving by windows takes linear time. If they get stuck, the transactions around that point are checked
+//! for a violation, and only then the whole history.
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::csr::Csr;

@@ -4,6 +4,9 @@ Each node is both a broker and a KRaft controller. The only interface is the log
 and `poll` a fetch request. Kafka's offsets start at 0 and those of a history at 1, so the session adds one.
 
 "Partition" means the topic's partition, unless it says "network partition".
+
+The session sends kafka-python's requests on dscheck's own socket. The library's producer and consumer would
+choose nodes themselves, in threads.
 """
 
 from __future__ import annotations

@@ -9,6 +9,10 @@ All data is in that stream:
 
 The session implements the NATS text protocol itself, so that each request is sent once, on a socket that
 faults can affect. Requests to JetStream are messages to the subjects `$JS.API.*`.
+
+nats-py can be kept to one attempt (`allow_reconnect=False`), but takes no socket from `open_connection`,
+which a cluster behind proxies needs. Its JetStream calls also read only the first page of subjects, and treat
+the statuses 408 and 409 like 404.
 """
 
 from __future__ import annotations

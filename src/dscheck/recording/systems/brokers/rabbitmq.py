@@ -6,6 +6,8 @@ the server, through a temporary Erlang node.
 
 Erlang's port mapper, epmd, would listen on all interfaces. Without it, all nodes must use the same port for
 each other, so each needs an address of its own.
+
+The client is py-amqp, since pika's blocking calls have no deadline.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ On a user's server, a run must not touch the user's tables. So it creates a sche
 pooler such as PgBouncer does not keep settings, so behind one, each statement carries the setting itself:
 
     SET LOCAL search_path = dscheck_1a2b3c4d, pg_temp; SET LOCAL application_name = ...; SELECT ...
+
+That takes no snapshot, and so does not affect isolation. A pooler is recognised because the backend process
+id that it reports is made up.
 """
 
 from __future__ import annotations

@@ -189,7 +189,9 @@ class TransactionMonitor:
     """Follows a session's statements, to decide whether a rollback undoes all those since `reset`.
 
     The server's transaction status shows a commit. The text is needed too, because the status is the same
-    before and after `COMMIT AND CHAIN` or `COMMIT; BEGIN`, and some drivers have none.
+    before and after `COMMIT AND CHAIN` or `COMMIT; BEGIN`, and some drivers have none. In MariaDB and MySQL,
+    the warnings of a rollback and the session's statement counters show a commit too, also in a procedure.
+    Any additional request comes only after an error.
     """
 
     def __init__(self, database: Database) -> None:

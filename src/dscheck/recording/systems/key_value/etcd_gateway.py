@@ -6,6 +6,8 @@ A request is a POST of a JSON object to a path such as `/v3/kv/range`. Keys and 
 ('YQ==', 'a')
 
 Most requests have one reply. A watch has a stream of them, one on each line, which `GatewayStream` reads.
+
+The gateway needs only `http.client`, whereas the library `etcd3` needs an old protobuf.
 """
 
 from __future__ import annotations

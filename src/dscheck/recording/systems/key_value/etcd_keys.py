@@ -1,7 +1,7 @@
 """The keys and leases of a run on a user's etcd cluster.
 
-Its keys have a prefix, and its leases have ids from a random range. `require_own_keys` refuses a request that
-names any other key.
+Its keys have a prefix. Leases have no names, so its own get ids from a random range of 2^32.
+`require_own_keys` refuses a request that names any other key.
 """
 
 from __future__ import annotations

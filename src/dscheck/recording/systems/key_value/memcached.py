@@ -1,4 +1,7 @@
-"""memcached: a single-node, in-memory key-value store that loses all data on restart."""
+"""memcached: a single-node, in-memory key-value store that loses all data on restart.
+
+The session implements the protocol itself, which is shorter than adapting a library's sockets and errors.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """The keys of a run on a user's Redis or Valkey server.
 
 `require_own_keys` refuses a command that names a key without the run's prefix.
+
+The server is identified by `HELLO`, which ACLs cannot deny, unlike `INFO`. A run's Lua scripts stay in the
+script cache, because `SCRIPT FLUSH` would drop the user's too.
 """
 
 from __future__ import annotations

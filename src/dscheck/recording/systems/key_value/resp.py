@@ -13,6 +13,8 @@ A script can also return an error with any code, after it has written:
 
 >>> _is_refusal(["EVAL"], "DENIED over the limit")
 False
+
+Implementing the protocol is shorter than adapting a library's sockets and errors.
 """
 
 from __future__ import annotations

@@ -9,6 +9,8 @@ A switch matters only before an instruction that may access shared state. For `s
     write `count`    yes
 
 An unknown instruction is always a scheduling point. It may write any name, so every read then is one too.
+
+When the first write to a name is seen, its reads become scheduling points, and the program is run again.
 """
 
 from __future__ import annotations

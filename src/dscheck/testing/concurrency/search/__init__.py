@@ -21,4 +21,9 @@ Terms:
   that it changed, and its kind of outcome.
 * A *point* is a place inside a call at which the other client could run.
 * A *case* is a prefix and the calls of two clients, the first of which is preempted.
+
+The stages are these. Sequences of calls find states in which some call takes a new branch. In those, pairs of
+calls race. A run that takes a branch which no call takes alone, or leaves a state that no sequential order
+does, is extended by a further call or a second preemption. Last, Hypothesis generates programs, and each runs
+with one preemption, then with two, then with random priorities (the PCT algorithm).
 """
