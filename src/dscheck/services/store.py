@@ -1,0 +1,432 @@
+"""A key-value or object store, and a node that keeps a cache of it by watching it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from copy import deepcopy
+from enum import Enum
+from typing import Any, Final, Literal, NamedTuple
+
+from dscheck import ModelError, Node, Steps, action, choose, remote, require, var, volatile
+
+Pairs = tuple[tuple[str, Any], ...]
+_PRODUCTS: Final = ("etcd", "kubernetes", "redis", "s3")
+
+
+class _Condition(Enum):
+    ANY = "any"
+
+
+class ETag(NamedTuple):
+    """The version of an object in S3. It depends on the content alone."""
+
+    content: Any
+
+
+class _Snapshot(NamedTuple):
+    pairs: Pairs
+    expiring: tuple[str, ...]
+
+
+class _Event(NamedTuple):
+    key: str
+    value: Any
+    """None after a delete."""
+    version: Any
+
+
+class Store(Node):
+    """A key-value or object store, such as Redis, etcd, S3, DynamoDB or the Kubernetes API.
+
+    Example::
+
+        [self.store] = self.make(Store, 1, "store")    # in setup
+        self.store.data["count"] = 0
+
+        if await self.store.put("lock", c, if_absent=True, expires=True):    # in a process
+            count, version = await self.store.get_versioned("count")
+            is_written = await self.store.put("count", count + 1, if_version=version)
+            await self.store.delete("lock", if_value=c)
+
+    Keys are strings, and an absent key reads as None. Each call is atomic, and all data survives a crash.
+    Properties read `data` and `expiring`. For a Lua script, MULTI or an etcd transaction, write a `@remote`
+    method in a subclass: the calls that it makes are one step. For watches, see `Informer`.
+
+    **Versions.** Set `versions`, in `setup` or in a subclass, to the product whose rules apply:
+
+    * `"etcd"`, the default: every write gives a higher version, also after a delete. An absent key has the
+      version 0, so `if_version=0` succeeds even if the key has existed in between.
+    * `"kubernetes"`: the same, but a put of an equal value changes nothing, and sends no event.
+    * `"redis"`, for WATCH: an absent key has a version too, and `renew` and `persist` count as writes.
+    * `"s3"`: the version is an `ETag`. It comes back if the old content does, which is the ABA problem.
+
+    Compare a version only with others of the same key, and do no arithmetic on it. It grows only if it was
+    read, so a model needs a `@bound` on `version(key)` only if it writes a key endlessly, and also reads its
+    version or watches it.
+
+    **Expiry.** A key with a TTL may expire at any step, even right after a renewal, since a client may pause
+    for any time. It does expire in the end, unless it is renewed again and again. To assume that a TTL is
+    long enough, override `may_expire`.
+
+    **Replicas.** With `stale_reads = True`, `get` and `list` may read any earlier state until the replicas
+    catch up, so a later read may be older. With `failovers = 1`, the store may once go back to an earlier
+    state, as Redis does when it promotes a replica, or restarts without `appendfsync always`.
+
+    **Left out:** the length of a TTL; leases that several keys share; eviction; the order of versions across
+    keys; reads at an old version; lists in pages, or across partitions, which are no snapshot; and S3's 409
+    reply to concurrent writes. A replica may show a part of your own `@remote` method. MinIO of January 2025
+    is weaker than `"s3"`: it ignores `if_version` in a delete, and in a put of an absent key.
+    """
+
+    versions: Literal["etcd", "kubernetes", "redis", "s3"] = "etcd"
+    stale_reads: bool = False
+    failovers: int = var(0)
+    """How many may still happen."""
+    data: dict[str, Any] = var({})
+    """The value of each key. Only `setup` may change it directly."""
+    expiring: set[str] = var(set())
+    """The keys that have a TTL."""
+
+    _revisions: dict[str, int] = var({})
+    _revealed: set[str] = var(set())
+    """The keys whose current version has been read. Only these need a new one at their next write."""
+    _renewed: set[str] = var(set())
+    """The keys that outlive the next `pass_time`."""
+    _history: tuple[_Snapshot, ...] = var(())
+    """The earlier states that a replica may still have, oldest first."""
+    _informers: tuple[Informer, ...] = ()
+
+    @remote
+    def get(self, key: str, *, consistent: bool = False) -> Any:
+        """Return the value, or None. With `consistent`, it is current in spite of `stale_reads`."""
+        self._check_key(key)
+        return self._choose_replica(consistent).get(key)
+
+    @remote
+    def get_versioned(self, key: str) -> tuple[Any, Any]:
+        """Return the current value and its version."""
+        return self.get(key, consistent=True), self._reveal_version(key)
+
+    @remote
+    def list(self, prefix: str = "", *, consistent: bool = False) -> Pairs:
+        """Return the pairs of key and value whose key has this prefix, sorted by key."""
+        return _select(self._choose_replica(consistent), prefix)
+
+    @remote
+    def put(
+        self,
+        key: str,
+        value: Any,
+        *,
+        if_absent: bool = False,
+        if_exists: bool = False,
+        if_value: Any = _Condition.ANY,
+        if_version: Any = _Condition.ANY,
+        expires: bool = False,
+    ) -> bool:
+        """Write if all conditions hold, and return whether they did. `if_value=None` means absent.
+
+        With `expires`, the key gets a new TTL. Without it, the key loses the TTL that it had.
+        """
+        if value is None:
+            raise ModelError(f"{self}.put({key!r}, None): None stands for an absent key; use delete({key!r})")
+        if not self._matches(key, if_value, if_version):
+            return False
+        if (if_absent and key in self.data) or (if_exists and key not in self.data):
+            return False
+        self._write(key, value)
+        self._set_ttl(key, expires)
+        return True
+
+    @remote
+    def put_versioned(self, key: str, value: Any, **options: Any) -> Any:
+        """Like `put`, but return the new version, which can be a fencing token, or None if it fails."""
+        return self._reveal_version(key) if self.put(key, value, **options) else None
+
+    @remote
+    def delete(self, key: str, *, if_value: Any = _Condition.ANY, if_version: Any = _Condition.ANY) -> bool:
+        """Delete the key if it exists and all conditions hold, and return whether that was so."""
+        if not self._matches(key, if_value, if_version) or key not in self.data:
+            return False
+        self._write(key, None)
+        self._set_ttl(key, False)
+        return True
+
+    @remote
+    def increment(self, key: str, amount: int = 1) -> int:
+        """Add to a number, which is 0 if absent, and return the sum. The key keeps its TTL."""
+        self._check_key(key)
+        total: int = self.data.get(key, 0) + amount
+        self._write(key, total)
+        return total
+
+    @remote
+    def renew(self, key: str, *, if_value: Any = _Condition.ANY) -> bool:
+        """Give the key a new TTL, like Redis's EXPIRE. Return False if it is absent or has another value."""
+        if not self._matches(key, if_value) or key not in self.data:
+            return False
+        self._change_ttl(key, True)
+        return True
+
+    @remote
+    def persist(self, key: str) -> bool:
+        """Remove the key's TTL, and return whether it had one."""
+        self._check_key(key)
+        if key not in self.expiring:
+            return False
+        self._change_ttl(key, False)
+        return True
+
+    def version(self, key: str) -> Any:
+        """Return the key's version, for a `@bound` or a property. A process calls `get_versioned`."""
+        if self.versions not in _PRODUCTS:
+            raise ModelError(f"{self}.versions is {self.versions!r}; set it to one of {_PRODUCTS}")
+        if key not in self.data and self.versions != "redis":
+            return 0
+        return ETag(self.data[key]) if self.versions == "s3" else self._revisions.get(key, 1)
+
+    def may_expire(self, key: str) -> bool:
+        """Return whether this key, which has a TTL, may expire now. By default it always may."""
+        return True
+
+    @action(fair=False)
+    def expire(self) -> None:
+        """One key expires."""
+        self._expire(choose([key for key in sorted(self.expiring) if self.may_expire(key)]))
+
+    @action
+    def pass_time(self) -> None:
+        """All keys expire that were not renewed since the last such step. This makes expiry fair."""
+        for key in sorted(self.expiring):
+            if key not in self._renewed and self.may_expire(key):
+                self._expire(key)
+        self._renewed.clear()
+
+    @action
+    def replicate(self) -> None:
+        """The slowest replica applies one more write."""
+        require(self._history)
+        self._history = self._history[1:]
+
+    @action(fair=False)
+    def fail_over(self) -> None:
+        """A replica that lacks the latest writes becomes the primary."""
+        require(self.failovers > 0)
+        history, snapshot = self._history, choose(self._history)
+        self.failovers -= 1
+        restored = dict(snapshot.pairs)
+        for key in sorted({*self.data, *restored}):
+            if self.data.get(key) != restored.get(key):
+                self._write(key, restored.get(key))
+            self._set_ttl(key, key in snapshot.expiring)
+        self._history = history if self.stale_reads or self.failovers else ()
+
+    def _check_key(self, key: object) -> None:
+        if not isinstance(key, str):
+            raise ModelError(f'{self}: the key {key!r} is not a string; write one such as f"job/{{number}}"')
+
+    def _matches(self, key: str, value: Any, version: Any = _Condition.ANY) -> bool:
+        self._check_key(key)
+        if version is None:
+            raise ModelError(f"{self}: if_version=None for {key!r}; pass a version, or write if_absent=True")
+        if value is not _Condition.ANY and value != self.data.get(key):
+            return False
+        return version is _Condition.ANY or bool(version == self.version(key))
+
+    def _choose_replica(self, consistent: bool) -> dict[str, Any]:
+        snapshot = choose((None, *self._history)) if self.stale_reads and not consistent else None
+        return self.data if snapshot is None else dict(snapshot.pairs)
+
+    def _reveal_version(self, key: str) -> Any:
+        version = self.version(key)
+        if version != 0 and self.versions != "s3":
+            self._revealed.add(key)
+        return version
+
+    def _advance_version(self, key: str) -> None:
+        if key in self._revealed:
+            self._revealed.remove(key)
+            self._revisions[key] = self._revisions.get(key, 1) + 1
+
+    def _record_history(self) -> None:
+        """Each state is kept once, so that endless writes of a few values have finitely many histories."""
+        if self.stale_reads or self.failovers:
+            snapshot = _Snapshot(_select(self.data, ""), tuple(sorted(self.expiring)))
+            self._history = (*(older for older in self._history if older != snapshot), snapshot)
+
+    def _write(self, key: str, value: Any) -> None:
+        """Set a value, or delete the key if it is None."""
+        if self.versions == "kubernetes" and value == self.data.get(key):
+            return
+        self._record_history()
+        self._advance_version(key)
+        if value is None:
+            del self.data[key]
+        else:
+            self.data[key] = value
+        for informer in self._informers:
+            informer._notify(key)
+
+    def _set_ttl(self, key: str, expires: bool) -> None:
+        if not expires:
+            self.expiring.discard(key)
+            self._renewed.discard(key)
+            return
+        # While some key has a TTL, `pass_time` stays enabled, and so must happen. It must not take a key
+        # whose TTL always restarts in time. The first key needs no mark, which saves states.
+        if self.expiring:
+            self._renewed.add(key)
+        self.expiring.add(key)
+
+    def _change_ttl(self, key: str, expires: bool) -> None:
+        if expires != (key in self.expiring):
+            self._record_history()
+        if self.versions == "redis":
+            self._advance_version(key)
+        self._set_ttl(key, expires)
+
+    def _expire(self, key: str) -> None:
+        print(f"{key!r} expires")
+        self._write(key, None)
+        self._set_ttl(key, False)
+
+
+class Informer(Node):
+    """A node with a cache that follows a `Store` through watches, like a Kubernetes controller.
+
+    Example::
+
+        class Controller(Informer):
+            @process
+            async def reconcile(self):
+                while True:
+                    key = await self.wait_for_change()
+                    job, version = await self.get_cached_versioned(key)
+                    if job == "new":
+                        await self.store.put(key, "started", if_version=version)
+
+        [controller] = self.make(Controller, 1, "controller")    # in setup
+        controller.watch(self.store, "job/", "pod/")
+
+    Each prefix is a watch of its own. It lists its keys, and then gets all later writes in order, after any
+    delay. That includes the node's own writes. There is no order between two watches. A watch that lags may
+    also break and list again, so that the cache skips some states.
+
+    Each event puts its key into a work queue, and so does a list for all its keys. A key is in the queue at
+    most once. A crash loses the cache, the queue and the pending events. At the start and after a crash,
+    reads wait until all watches have listed. They are local, and never time out. Properties read `cache`.
+
+    **Left out:** periodic resyncs, for which you can write an action that calls `enqueue`; a list from a
+    stale replica, as with `resourceVersion=0`; label selectors; and the old and new values that an event
+    handler gets. The queue has no order and is not fair, and two processes may work on one key at once.
+    """
+
+    store: Store
+    """The store that it watches."""
+    cache: dict[str, Any] = volatile({})
+    """The value of each key, as far as the watches have reported it."""
+
+    _prefixes: tuple[str, ...] = ()
+    _cached_versions: dict[str, Any] = volatile({})
+    _pending: dict[str, tuple[_Event, ...]] = volatile({})
+    """For each prefix that has been listed, the events that are on their way."""
+    _queue: set[str] = volatile(set())
+
+    def watch(self, store: Store, *prefixes: str) -> None:
+        """In `setup`, start one watch for each prefix, or else one for all keys."""
+        if self._prefixes:
+            raise ModelError(f"{self}.watch(...) is called twice; pass all prefixes in one call")
+        for prefix in prefixes:
+            if sum(other.startswith(prefix) for other in prefixes) > 1:
+                raise ModelError(f"{self}.watch(...): {prefix!r} includes another prefix; remove one of them")
+        self.store, self._prefixes = store, prefixes or ("",)
+        store._informers += (self,)
+
+    def get_cached(self, key: str) -> Steps[Any]:
+        """Return the value in the cache, or None."""
+        yield from self._wait_for_cache(key)
+        print(f"the cache has {key!r}: {self.cache.get(key)!r}")
+        return deepcopy(self.cache.get(key))
+
+    def get_cached_versioned(self, key: str) -> Steps[tuple[Any, Any]]:
+        """Return the value in the cache and its version, or None and 0."""
+        value = yield from self.get_cached(key)
+        return value, self._cached_versions.get(key, 0)
+
+    def list_cached(self, prefix: str) -> Steps[Pairs]:
+        """Return the cached pairs of key and value whose key has this prefix, sorted by key."""
+        yield from self._wait_for_cache(prefix)
+        pairs = _select(self.cache, prefix)
+        print(f"the cache has {dict(pairs)}")
+        return deepcopy(pairs)
+
+    def wait_for_change(self) -> Steps[str]:
+        """Wait for a key in the work queue, and take it. A later event puts it there again."""
+        yield
+        require(self._has_synced())
+        key: str = choose(sorted(self._queue))
+        self._queue.remove(key)
+        return key
+
+    def enqueue(self, key: str) -> None:
+        """Put a key into the work queue, for example to retry it. This needs no `await`."""
+        self._queue.add(key)
+
+    @action
+    def start_watch(self) -> None:
+        """A watch lists its keys for the first time since the node has started."""
+        self._list(choose([prefix for prefix in self._prefixes if prefix not in self._pending]))
+
+    @action
+    def receive_event(self) -> None:
+        """The oldest event of one watch reaches the cache."""
+        prefix = self._choose_lagging_watch()
+        event = self._pending[prefix][0]
+        self._pending[prefix] = self._pending[prefix][1:]
+        self._apply([event])
+
+    @action(fair=False)
+    def relist(self) -> None:
+        """A watch breaks, as with "410 Gone", and lists again."""
+        self._list(self._choose_lagging_watch())
+
+    def _choose_lagging_watch(self) -> str:
+        return choose([prefix for prefix in self._prefixes if self._pending.get(prefix)])
+
+    def _has_synced(self) -> bool:
+        if not self._prefixes:
+            raise ModelError(f'{self} watches nothing; in setup, call its watch(store, "prefix/")')
+        return len(self._pending) == len(self._prefixes)
+
+    def _wait_for_cache(self, key: str) -> Steps[None]:
+        yield
+        require(self._has_synced())
+        self.store._check_key(key)
+        if not key.startswith(self._prefixes):
+            raise ModelError(f"{self} reads {key!r}, but watches only {self._prefixes}; add it to watch(...)")
+
+    def _list(self, prefix: str) -> None:
+        require(self.store.up)
+        keys = sorted({*self.cache, *self.store.data})
+        self._apply(self._make_event(key) for key in keys if key.startswith(prefix))
+        self._pending[prefix] = ()
+
+    def _make_event(self, key: str) -> _Event:
+        return _Event(key, self.store.data.get(key), self.store._reveal_version(key))
+
+    def _notify(self, key: str) -> None:
+        for prefix in self._prefixes:
+            if key.startswith(prefix) and prefix in self._pending:
+                self._pending[prefix] += (self._make_event(key),)
+
+    def _apply(self, events: Iterable[_Event]) -> None:
+        for key, value, version in events:
+            if value is None:
+                del self.cache[key], self._cached_versions[key]
+            else:
+                self.cache[key], self._cached_versions[key] = value, version
+            self._queue.add(key)
+
+
+def _select(data: dict[str, Any], prefix: str) -> Pairs:
+    return tuple((key, data[key]) for key in sorted(data) if key.startswith(prefix))
