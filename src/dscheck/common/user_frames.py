@@ -16,6 +16,8 @@ from typing import Final
 PACKAGE: Final = Path(__file__).resolve().parents[1]
 MODEL_FOLDERS: Final = ("models", "services")
 """The subpackages that are written in the notation of models."""
+SERVICES: Final = "dscheck.services."
+"""The prefix of the modules of the services, whose details reports leave out."""
 
 
 def is_model_module(module: str) -> bool:

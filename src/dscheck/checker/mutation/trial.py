@@ -27,7 +27,6 @@ from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.bytecode import UnknownOperator
 from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
-from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.diagnostics.growth import find_outgrown
@@ -89,7 +88,7 @@ class Trial:
         mutant = Mutant(mutation=patch.mutation, status="undecided", explanation="")
         # A volatile variable makes no difference without crashes. The status is still "survived", so that the
         # user sees that its durability is untested.
-        if patch.variable is not None and not can_happen(self.model.layout, "crash"):
+        if patch.variable is not None and not self.model.layout.can_happen("crash"):
             explanation = f"no crash happens at this size: {self._suggest_crash()}"
             return replace(mutant, status="survived", explanation=explanation, more=False, fewer=False)
         with self.mutations.apply(patch, self._max_iterations) as switch:

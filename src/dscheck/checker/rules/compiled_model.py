@@ -436,6 +436,7 @@ class CompiledModel(ABC):
             result=footprint.result,
             exception=footprint.error,
             printed=tuple("".join(text for source, text in printed if source is run).splitlines()),
+            path=footprint.path,
         )
 
     def list_runs_along(self, path: Sequence[EngineStep]) -> list[tuple[int, State]]:

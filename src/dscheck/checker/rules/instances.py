@@ -15,7 +15,7 @@ chooses the batch as `choose` would.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -163,6 +163,8 @@ class Occurrence(NamedTuple):
     result: Any
     exception: BaseException | None
     printed: tuple[str, ...] = ()
+    path: Sequence[tuple[int, int]] = ()
+    """That of its footprint."""
 
     @property
     def label(self) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -48,13 +49,14 @@ from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.reduction.quotient import Quotient
-    from dscheck.checker.search.lint import stuck
+    from dscheck.checker.search.lint import process_graph, stuck
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
     from dscheck.checker.search.worker_pool import WorkerPool
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
 else:
+    process_graph = LazyModule("dscheck.checker.search.lint.process_graph")
     stuck = LazyModule("dscheck.checker.search.lint.stuck")
 
 
@@ -222,13 +224,20 @@ class FinishedSearch:
             is_complete=report.stop == "exhausted" and not report.pruned,
         )
         if self.system.model.layout.processes and not are_mistakes_skipped.get():
-            mistakes = chain(
-                stuck.find_stuck_processes(self.system, self._get_store(report), report), mistakes
-            )
+            store, build_graph = self._get_store(report), partial(self._build_process_graph, report)
+            mistakes = chain(stuck.find_stuck_processes(self.system, store, report, build_graph), mistakes)
         try:
             return tuple(dict.fromkeys(mistakes))
         except KeyboardInterrupt:  # the result of the search remains valid
             return ("the search for mistakes in the model was interrupted",)
+
+    def _build_process_graph(self, report: Report | SymbolicReport) -> process_graph.ProcessGraph | None:
+        if report.stop not in ("exhausted", "depth") or report.states > process_graph.MAX_STATES:
+            return None
+        is_in_memory = self.request.disk is None and self.quotient is None
+        if is_in_memory and self.search and isinstance(report, Report) and self._build_graph(report):
+            return process_graph.ProcessGraph(self.system, self.search, report)
+        return process_graph.search_again(self.system, self.request.depth)
 
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self.search is None or not self.keeps_states or not isinstance(report, Report):

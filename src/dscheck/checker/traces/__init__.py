@@ -4,6 +4,7 @@
     changes.py             prints only the changed part of a value
     hidden_changes.py      finds the changes that a `repr` omits
     from_engine.py         decodes a path into a `Trace`
+    process_steps.py       adds what a step of a process did, which execution.py finds
     slicing.py             marks the steps that do not matter
     ordering.py            groups the steps by node
     evidence.py            builds the `Finding`

@@ -77,7 +77,7 @@ def build_step(
 ) -> Step:
     old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
     instance, changes = occurrence.instance, tuple(diff_variables(system, before, after, occurrence.instance))
-    return Step(
+    step = Step(
         label=occurrence.label,
         kind=instance.kind,
         name=instance.name,
@@ -93,6 +93,11 @@ def build_step(
         printed=occurrence.printed,
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
     )
+    if not system.model.layout.processes:
+        return step
+    from dscheck.checker.traces.process_steps import describe_process_step  # it imports the translation
+
+    return describe_process_step(system, occurrence, step, (before, after))
 
 
 def _list_additions(old: Sequence[TraceMessage], new: Sequence[TraceMessage]) -> tuple[TraceMessage, ...]:

@@ -22,7 +22,6 @@ from dscheck.checker.rules.instances import EngineFinding
 from dscheck.checker.rules.slot import state_at
 
 if TYPE_CHECKING:
-    from dscheck._engine import Path
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.system import System
 
@@ -47,7 +46,7 @@ def compute_slice(
     return needed_by_step[::-1]
 
 
-def find_read_slots(system: System, path: Path) -> set[int]:
+def find_read_slots(system: System, path: Sequence[tuple[int, int]]) -> set[int]:
     """Return the state slots that a method run has read, given the `path` of its footprint."""
     observations = [number for number, _ in path if number >= 0]  # the others are choices
     return {slot for number in observations for slot in system.encoding.slots.observed_slots(number)}

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Step, Trace
 
 
+_MAX_SOURCE_LINES: Final = 6
 _MAX_NEGLECTED_STEPS: Final = 2
 _MAX_DISABLED_STEPS: Final = 6
 _MAX_DISABLED_PER_METHOD: Final = 2
@@ -37,7 +38,9 @@ _GOAL_KINDS: Final = ("eventually", "leads_to", "always_eventually", "eventually
 _BLANK: Final = Line("plain", "")
 
 
-def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
+def format_trace(
+    trace: Trace, folds: Sequence[Fold] = (), *, shows_local_steps: bool = True
+) -> Iterator[Line]:
     """Yield each step with its changes. The initial state is shown only if set-up chose or sent something."""
     if trace.free or trace.in_flight:
         yield Line("step", "  0  set-up")
@@ -50,13 +53,13 @@ def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
             yield Line("warning", f"  :  steps {fold.first} to {fold.last} are {fold.content}")
             yield Line("warning", f"  :  from round to round, {fold.differences}")
             folded_until = fold.last
-        if number > folded_until:
+        if number > folded_until and (shows_local_steps or not step.is_local):
             yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
             yield from format_step(step)
 
 
 def _is_long(trace: Trace) -> bool:
-    return any(islice(format_trace(trace), LONG_TRACE_LINES, None))
+    return any(islice(format_trace(trace, shows_local_steps=False), LONG_TRACE_LINES, None))
 
 
 def list_folds(trace: Trace) -> list[Fold]:
@@ -76,14 +79,20 @@ def format_start(trace: Trace) -> Iterator[Line]:
     yield from (Line("sent", f"     + {message}") for message in trace.in_flight)
 
 
-def format_step(step: Step) -> Iterator[Line]:
+def format_step(step: Step, *, shows_calls: bool = True) -> Iterator[Line]:
     """The message in the step's label is left out."""
 
     def role(effect: object, default: str) -> str:
         return "note" if step.is_irrelevant(str(effect)) else default
 
-    if step.chosen:
-        yield Line("note", f"       chose {', '.join(step.chosen)}")
+    plain = "plain" if step.is_needed else "note"
+    yield from (Line(plain, f"       {line}") for line in step.source[:_MAX_SOURCE_LINES])
+    if further := len(step.source[_MAX_SOURCE_LINES:]):
+        yield Line(plain, f"       and {plural(further, 'more statement')}")
+    if step.shown_choices:
+        yield Line(plain, f"       chose {', '.join(step.shown_choices)}")
+    for call in step.calls if shows_calls else ():
+        yield Line("sent" if step.is_needed else "note", f"       calls {call}")
     for event in step.operations:
         yield Line("note", f"       {event}")
     for text in step.printed:
@@ -104,11 +113,15 @@ def format_counterexample(
 
     Args:
         shows_states: whether to list the first and the last state in full, and every disabled step.
-        folds_rounds: whether to replace the repeated rounds of a long trace by summaries.
+        folds_rounds: whether to replace the repeated rounds of a long trace by summaries, and to leave out
+            local steps.
     """
     reason = [] if finding is None else list(format_finding(finding, verbose=shows_states))
     folds = list_folds(trace) if folds_rounds else []
-    lines = list(format_trace(trace, folds))
+    lines = list(format_trace(trace, folds, shows_local_steps=not folds_rounds))
+    if folds_rounds and (count := sum(step.is_local for step in trace.steps)):
+        note = f"left out: {plural(count, 'step')} in which a process only prepares its next call"
+        lines = [Line("note", f"     {note}; {format_option('all_steps', 'True')} shows all"), *lines]
     if finding is not None:
         lines += format_raising_step(finding, len(trace.steps) + 1)
     if folds:

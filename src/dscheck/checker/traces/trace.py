@@ -15,10 +15,11 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import astuple, dataclass, field, replace
+from dataclasses import asdict, astuple, dataclass, field, replace
 from typing import Any
 
 from dscheck._compat import aliases
+from dscheck.checker.notation.processes.calls import LOST_REPLY, NO_FAULT
 from dscheck.checker.traces.changes import format_change
 from dscheck.checker.traces.itf_values import EncodedValues
 from dscheck.common.option_names import format_option
@@ -77,6 +78,49 @@ class TraceMessage:
         return f"{self.body} {self.src}->{self.dst}"
 
 
+@dataclass(frozen=True, slots=True)
+class SourceLine:
+    """A statement that a process has run."""
+
+    place: str
+    """``line 12``, or ``shop.py:12`` in another file than that of the process."""
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.place}: {self.text}"
+
+
+@dataclass(frozen=True, slots=True)
+class TraceCall:
+    """A call of a node's method by a process."""
+
+    node: str
+    request: str
+    """``put('k', 1)``."""
+    result: str = ""
+    """Empty for None, or if the method has not returned."""
+    error: str = ""
+    """The exception that the method has raised."""
+    fault: str = ""
+    """``the reply is lost``, or the like."""
+    is_remote: bool = False
+    """Whether it is a step of its own."""
+
+    @property
+    def has_run(self) -> bool:
+        return self.fault in ("", repr(LOST_REPLY))
+
+    @property
+    def reply(self) -> str:
+        if self.error:
+            return f"raises {self.error}"
+        return f"-> {self.result}" if self.result else ""
+
+    def __str__(self) -> str:
+        text = f"{self.node}.{self.request} {self.reply}".rstrip()
+        return f"{text}, but {self.fault}" if self.fault else text
+
+
 @aliases.attributes({"is_beside": "is_irrelevant"})
 @aliases.fields({"gone": "removed", "beside": "irrelevant"})
 @dataclass(frozen=True, slots=True)
@@ -120,10 +164,25 @@ class Step:
     """The lines that it writes to standard output."""
     hidden: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
     """The variables whose changes reports leave out. JSON has all changes."""
+    source: tuple[SourceLine, ...] = ()
+    """For a step of a process: the statements that it has run, apart from those of plain functions."""
+    calls: tuple[TraceCall, ...] = ()
+    accessed: tuple[str, ...] = ()
+    """For a step of a process: the nodes whose variables it reads or writes, except `actor`."""
+    internal: tuple[str, ...] = ()
+    """The changed variables that only implement its calls, and that reports leave out."""
+    is_local: bool = False
+    """Whether it only runs a process up to a remote call, and accesses no variable."""
 
     @property
     def shown_changes(self) -> list[Change]:
-        return [change for change in self.changes if change.variable not in self.hidden]
+        return [change for change in self.changes if change.variable not in (*self.hidden, *self.internal)]
+
+    @property
+    def shown_choices(self) -> list[str]:
+        """A remote call shows its fault itself."""
+        faults = {call.fault or repr(NO_FAULT) for call in self.calls if call.is_remote}
+        return [option for option in self.chosen if option not in faults]
 
     @property
     def is_needed(self) -> bool:
@@ -152,6 +211,11 @@ class Step:
             "beside": None if self.irrelevant is None else list(self.irrelevant),
             "others": list(self.others),
             "printed": list(self.printed),
+            "source": [list(astuple(line)) for line in self.source],
+            "calls": list(map(asdict, self.calls)),
+            "accessed": list(self.accessed),
+            "internal": list(self.internal),
+            "is_local": self.is_local,
         }
 
     @classmethod
@@ -172,6 +236,11 @@ class Step:
             irrelevant=None if data["beside"] is None else tuple(data["beside"]),
             others=tuple(data.get("others", ())),  # absent in older results
             printed=tuple(data.get("printed", ())),
+            source=tuple(SourceLine(*line) for line in data.get("source", ())),
+            calls=tuple(TraceCall(**call) for call in data.get("calls", ())),
+            accessed=tuple(data.get("accessed", ())),
+            internal=tuple(data.get("internal", ())),
+            is_local=data.get("is_local", False),
         )
 
 

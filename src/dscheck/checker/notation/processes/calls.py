@@ -16,7 +16,6 @@ import sys
 from collections.abc import Awaitable, Callable, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from enum import Enum
 from functools import wraps
 from inspect import GEN_CREATED, getgeneratorstate, iscoroutinefunction, isfunction, isgeneratorfunction
 from types import FrameType
@@ -174,31 +173,36 @@ class AnonymousLateRequest(LateRequest, anonymous=True):
     """That of a process without a node."""
 
 
-class Fault(Enum):
-    """The options of a call while the budget for losses lasts."""
+@dataclass(frozen=True)
+class Fault:
+    """An option of a call while the budget for losses lasts."""
 
-    NONE = "no fault"
-    LOST_REQUEST = "the request is lost"
-    LOST_REPLY = "the reply is lost"
-    DELAY = "the request is delayed"
+    description: str
 
     def __repr__(self) -> str:
-        return self.value
+        return self.description
+
+
+NO_FAULT: Final = Fault("no fault")
+LOST_REQUEST: Final = Fault("the request is lost")
+LOST_REPLY: Final = Fault("the reply is lost")
+DELAY: Final = Fault("the request is delayed")
 
 
 class Reply(NamedTuple):
     result: Any = None
-    error: Exception | None = None
+    error: BaseException | None = None
 
 
 class CallRecord(NamedTuple):
-    """A remote call, for a trace."""
+    """A call of a node's method, for a trace."""
 
     node: Node
     request: str
     reply: Reply | None
     """None if the method has not run."""
-    fault: Fault
+    fault: Fault | None
+    """None unless the call is remote."""
 
 
 recorded_calls: Final = ContextVar[list[CallRecord] | None]("the remote calls of a step", default=None)
@@ -274,16 +278,16 @@ def perform_call(node: Node, request: Request) -> Generator[Any, Any, Any]:
     """The helper that a process runs for a call."""
     yield
     text, fault, reply = repr(request), _choose_fault(node), None
-    if fault is Fault.DELAY:
+    if fault == DELAY:
         _send_late(node, request)
-    elif fault is not Fault.LOST_REQUEST:
+    elif fault != LOST_REQUEST:
         result = None
         with _Execution() as execution:  # the method is called here, where the audit of sets finds it
             result = getattr(node, request.method)(*request.arguments, **dict(request.keywords))
         reply = _copy(Reply(result, execution.error), f"the result of {node}.{request.method}(...)")
     if (records := recorded_calls.get()) is not None:
         records.append(CallRecord(node, text, _copy(reply, text), fault))
-    if reply is None or fault is not Fault.NONE:
+    if reply is None or fault != NO_FAULT:
         reply = Reply(error=TimeoutError(f"{node}.{request.method}(...) got no reply"))
     yield
     if reply.error is not None:
@@ -293,13 +297,13 @@ def perform_call(node: Node, request: Request) -> Generator[Any, Any, Any]:
 
 def _choose_fault(node: Node) -> Fault:
     """Spend the budget for the fault. A method runs only while the node is up and reachable."""
-    run, layout, fault = require_run(node), node.layout, Fault.NONE
+    run, layout, fault = require_run(node), node.layout, NO_FAULT
     budget = layout.budgets.get("lose")
     if budget is not None and (remaining := run.read(budget)) > 0:
-        fault = choose(tuple(Fault))
-        if fault is not Fault.NONE:
+        fault = choose((NO_FAULT, LOST_REQUEST, LOST_REPLY, DELAY))
+        if fault != NO_FAULT:
             run.write(budget, remaining - 1)
-    if fault in (Fault.NONE, Fault.LOST_REPLY):
+    if fault in (NO_FAULT, LOST_REPLY):
         require(node.up)
         scope = _get_scope()
         if scope and scope.node and layout.partition and (side := run.read(layout.partition)) is not None:

@@ -6,7 +6,8 @@ A process is *idle* if it waits for its next request, at the top of a `while Tru
         m = yield Request            job = await queue.get()        require(self.jobs)
         ...                          ...                            job = self.jobs.pop()
 
-Any other wait may be a mistake, also one for a lock or an event at the top of such a loop.
+Any other wait may be a mistake, also one for a lock or an event at the top of such a loop. This test needs
+only one state, so it decides deadlocks. The warnings also use the state graph; see search/lint/idleness.py.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import ast
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from types import CodeType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.blocks import has_yield, walk_scope
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 _DONE: Final = frozenset(["done"])
-_LOGGING: Final = ("print", "debug", "info")
+_LOGGING: Final = ("warning", "warn", "error", "exception", "critical", "log")
 _TAKING: Final = frozenset(("pop", "popleft", "popitem", "remove", "discard"))
 _PUTTING: Final = frozenset(("add", "append", "appendleft"))
 
@@ -51,13 +52,23 @@ def is_down_or_idle(model: Model, process: Process, arguments: Arguments, is_ser
         return False
     if process.observe(model, arguments, "awaits a request", _awaits_request):
         return True
+    return _has_job(model, process, arguments) is False
+
+
+def waits_despite_job(model: Model, process: Process, arguments: Arguments) -> bool:
+    """Return whether a worker is at the guard for its queue, and that is not empty."""
+    return _has_job(model, process, arguments) is True
+
+
+def _has_job(model: Model, process: Process, arguments: Arguments) -> bool | None:
+    """Return None unless it is at a guard that waits for a queue."""
     for line, get_queue in _list_queues(find_code(process.function)):
         if process.observe(model, arguments, "line", _find_own_line) == line:
             try:
-                return not get_queue(*(arguments if process.is_of_node else (model, *arguments)))
+                return bool(get_queue(*(arguments if process.is_of_node else (model, *arguments))))
             except (AttributeError, LookupError, TypeError):  # the guard may test first whether it exists
-                return False
-    return False
+                return None
+    return None
 
 
 def make_end_test(model: Model, servers: Sequence[Process]) -> Callable[[Model], bool]:
@@ -98,7 +109,7 @@ def _awaits_request(paused: Paused) -> bool:
 
 
 def is_idle(stack: Stack) -> bool:
-    """A helper counts if the wait is the first thing that it does."""
+    """Return whether a task waits for its next request. It may do so as the first thing in a helper."""
     if not stack.running.position.awaited and stack.primitive != "Queue.get":
         return False
     for call in reversed(stack.shown_calls):
@@ -108,6 +119,44 @@ def is_idle(stack: Stack) -> bool:
         if not _begins_with(_find_body(code), call.site.pause_line):
             break
     return False
+
+
+class Loop(NamedTuple):
+    is_endless: bool
+    is_last: bool
+    """Whether no code of its task follows it."""
+
+
+def list_loops(stack: Stack) -> Iterator[Loop]:
+    """Yield the `while` loops that a task is in, the outermost first."""
+    is_last = True
+    for call in stack.shown_calls:
+        statements = _find_body(find_code(call.function))
+        line = call.site.pause_line if call.site.helper else call.site.line
+        while inner := next((one for one in statements if one.lineno <= line <= (one.end_lineno or 0)), None):
+            is_last = is_last and inner is statements[-1] and not isinstance(inner, ast.For | ast.AsyncFor)
+            if isinstance(inner, ast.While):
+                yield Loop(_is_endless(inner), is_last)
+            statements = _find_block(inner, line)
+
+
+def _find_block(statement: ast.stmt, line: int) -> list[ast.stmt]:
+    """Return the statements around a line in the body or the `else` of a compound statement."""
+    body: list[ast.stmt] = getattr(statement, "body", [])
+    return body if body and line <= (body[-1].end_lineno or 0) else getattr(statement, "orelse", [])
+
+
+def is_in_loop(paused: Paused) -> bool:
+    """Return whether a task is in a function that has a `while`, and so may poll."""
+    calls = (call for stack in paused.list_stacks() for call in stack.shown_calls)
+    nodes = (
+        node for call in calls for one in _find_body(find_code(call.function)) for node in walk_scope(one)
+    )
+    return any(isinstance(node, ast.While) for node in nodes)
+
+
+def _is_endless(loop: ast.While) -> bool:
+    return isinstance(loop.test, ast.Constant) and not any(map(_may_leave, loop.body))
 
 
 def _find_own_line(paused: Paused) -> int:
@@ -124,8 +173,7 @@ def _find_body(code: CodeType) -> list[ast.stmt]:
 @lru_cache(maxsize=1024)
 def _list_endless_loops(code: CodeType) -> list[ast.While]:
     nodes = (node for statement in _find_body(code) for node in walk_scope(statement))
-    loops = (node for node in nodes if isinstance(node, ast.While) and isinstance(node.test, ast.Constant))
-    return [loop for loop in loops if not any(map(_may_leave, loop.body))]
+    return [node for node in nodes if isinstance(node, ast.While) and _is_endless(node)]
 
 
 def _may_leave(node: ast.AST) -> bool:
@@ -136,6 +184,12 @@ def _may_leave(node: ast.AST) -> bool:
     return isinstance(node, ast.Break | ast.Return) or any(map(_may_leave, ast.iter_child_nodes(node)))
 
 
+def _is_logging(callee: ast.expr) -> bool:
+    """Return whether it is `print`, a method of a logger, or a wrapper such as `log_info`."""
+    name = ast.unparse(callee)
+    return name.rpartition(".")[2] in _LOGGING or name.endswith(("print", "debug", "info"))
+
+
 def _begins_with(statements: Sequence[ast.stmt], line: int) -> bool:
     """Return whether the statement in this line comes before any pause or call, except for logging."""
     for statement in statements:
@@ -144,7 +198,7 @@ def _begins_with(statements: Sequence[ast.stmt], line: int) -> bool:
                 return _begins_with(statement.body, line)
             return statement.lineno == line or not hasattr(statement, "body")
         calls = (node.func for node in ast.walk(statement) if isinstance(node, ast.Call))
-        if has_yield(statement) or any(not ast.unparse(call).endswith(_LOGGING) for call in calls):
+        if has_yield(statement) or any(not _is_logging(call) for call in calls):
             break
     return False
 

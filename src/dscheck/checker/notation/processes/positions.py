@@ -23,6 +23,7 @@ from dscheck.checker.notation.classes import is_object
 from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.processes.blocks import HIDDEN
+from dscheck.checker.notation.processes.calls import perform_call
 from dscheck.checker.notation.processes.generators import (
     Copyable,
     Frame,
@@ -37,7 +38,7 @@ from dscheck.checker.notation.processes.translation import Saved, Site
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.values import format_value
 from dscheck.common.annotations import list_alternatives, strip_arguments
-from dscheck.common.user_frames import is_dscheck
+from dscheck.common.user_frames import SERVICES, is_dscheck
 
 
 class Position(NamedTuple):
@@ -87,6 +88,10 @@ class Local(NamedTuple):
     def text(self) -> str:
         return format_value(self.value)
 
+    def format(self) -> str:
+        """Parentheses mark a value for which the user's code has no name."""
+        return f"{self.name}={self.text}" if self.is_users else f"({self.name} {self.text})"
+
 
 class Running(NamedTuple):
     """A process, or one of its tasks."""
@@ -118,7 +123,7 @@ class Call(NamedTuple):
 
 def is_shown(namespace: Mapping[str, Any]) -> bool:
     """Return whether traces show the lines of the module with these globals."""
-    is_of_runtime = str(namespace.get("__name__")).partition(".")[0] in ("asyncio", "contextlib")
+    is_of_runtime = f"{namespace.get('__name__')}.".startswith(("asyncio.", "contextlib.", SERVICES))
     return not is_of_runtime and not is_dscheck(namespace.get("__file__") or "")
 
 
@@ -137,6 +142,19 @@ class Stack(NamedTuple):
         functions = (call.function for call in self.calls if call.function.__name__[0] != "_")
         return next((one.__qualname__ for one in functions if str(one.__module__).startswith("asyncio.")), "")
 
+    @property
+    def is_in_remote_call(self) -> bool:
+        return self.calls[-1].function is perform_call
+
+    @property
+    def request(self) -> str:
+        """The remote call that it has made, and that has not run yet; or empty."""
+        call = self.calls[-1]
+        values = dict(zip(call.site.names, call.frame[1:], strict=False))
+        if not self.is_in_remote_call or "request" not in values:
+            return ""
+        return f"{values['node']}.{values['request']}"
+
     def identify(self) -> tuple[str, ...]:
         reference, frame = self.running.copyable
         is_process = self.calls[0].is_process and frame is self.calls[0].frame
@@ -154,6 +172,8 @@ class Stack(NamedTuple):
         elif awaited:
             options = [*(cls.__name__ for cls in awaited), *(["None"] if may_step else [])]
             text = f"waiting for {' | '.join(options)} {text}"
+        elif self.request:
+            text = f"calling {self.request} {text}"
         elif self.primitive:
             text = f"waiting in {self.primitive} {text}"
         return f"{self.running.task} {text}".lstrip()
@@ -176,9 +196,7 @@ class Paused:
     def __repr__(self) -> str:
         texts = []
         for stack in self.list_stacks():
-            values = [
-                f"{one.name}={one.text}" for one in stack.list_locals().values() if not one.is_passed_object
-            ]
+            values = [one.format() for one in stack.list_locals().values() if not one.is_passed_object]
             texts.append(f"{self.locate(stack)} [{', '.join(values)}]" if values else self.locate(stack))
         return "; ".join(texts) or "done"
 

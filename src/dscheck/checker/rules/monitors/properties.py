@@ -18,7 +18,6 @@ from dscheck.checker.notation.operations import Event
 from dscheck.checker.notation.properties import MONITORED, specification_of
 from dscheck.checker.notation.run import Place, Run
 from dscheck.checker.notation.values import key
-from dscheck.checker.rules import faults
 from dscheck.checker.rules.monitors.linearizability import Linearizability
 from dscheck.checker.rules.monitors.monitor import EventUpdate, Monitor
 from dscheck.checker.rules.monitors.sequential import SequentialConsistency
@@ -38,7 +37,7 @@ _MONITORS: dict[str, type[Monitor]] = {
 class MonitoredProperty:
     def __init__(self, model: Model, declared: Declared, args: tuple[Any, ...]) -> None:
         self.declared, self.args = declared, args
-        may_crash = faults.can_happen(model.layout, "crash")
+        may_crash = model.layout.can_happen("crash")
         self.monitor = _MONITORS[declared.kind](StepTable(specification_of(declared, model)), may_crash)
         self._on = args[0] if args else None
         self.place = Place(model, declared.name, self._on)

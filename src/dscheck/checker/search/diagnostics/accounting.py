@@ -56,6 +56,8 @@ def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
     if result.stop == "depth":
         yield f"depth at most {result.depth}"
     yield from describe_zero_budgets(model)
+    if model.layout.remote_nodes and model.layout.processes and "lose" not in model.layout.budgets:
+        yield 'no call times out (add budget("lose", 1))'
 
 
 def describe_bounds(model: Model) -> Iterator[str]:

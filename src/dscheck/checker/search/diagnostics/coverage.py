@@ -13,6 +13,7 @@ from dscheck.checker.notation.values import format_value, order
 from dscheck.checker.rules.instances import STEPS
 from dscheck.common.report.tree import Block, Preformatted, Row, Section, Table
 from dscheck.common.text import Line
+from dscheck.common.user_frames import SERVICES
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
@@ -57,7 +58,7 @@ def count_actions(system: System, tree_counts: Sequence[int | None]) -> dict[str
 
 def _is_optional(method: Declared) -> bool:
     """Return whether a step is built in, so that a correct model may never enable it."""
-    return "is_late_request" in method.options or method.owner.__module__.startswith("dscheck.services.")
+    return "is_late_request" in method.options or method.owner.__module__.startswith(SERVICES)
 
 
 def collect_goals(

@@ -16,6 +16,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.namesakes import describe_namesakes
 from dscheck.checker.notation.properties import SELECTABLE
 from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.search.lint.budgets import find_unused_budgets
 from dscheck.checker.search.lint.comparisons import Comparisons
 from dscheck.checker.search.lint.methods import Method, list_classes, list_methods, quote
 from dscheck.checker.search.lint.positions import find_unreached_positions
@@ -55,6 +56,7 @@ def find_mistakes(
     yield from excluded.values()
     if is_complete and store is not None:
         yield from find_unreached_positions(system, store)
+        yield from find_unused_budgets(system, store)
     misannotated = {subject.name for subject in excluded}
     yield from find_mistakes_in_source(system, selected, misannotated, is_complete=is_complete)
 

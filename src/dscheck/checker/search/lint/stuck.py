@@ -1,20 +1,22 @@
 """Processes that wait forever. Every invariant may hold only because their remaining code never runs.
 
-A process is *stuck* in a terminal state unless it is done, down or idle (notation/processes/endings.py).
-Other steps may keep every state from being terminal, so a position that no step leaves is reported too.
+A process is *stuck* in a terminal state unless it is done, down or idle (idleness.py). Other
+steps may keep every state from being terminal. So a process that polls forever is reported too, and so is a
+position that no step leaves.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Collection, Iterator
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Report
 from dscheck.checker.notation.codec import unpack
-from dscheck.checker.notation.processes.endings import is_down_or_idle, is_idle, list_servers
+from dscheck.checker.notation.processes.endings import is_down_or_idle, is_idle, is_in_loop, list_servers
 from dscheck.checker.notation.processes.positions import Paused, Stack
 from dscheck.checker.rules.slot import state_at
+from dscheck.checker.search.lint.idleness import Idleness
 from dscheck.checker.search.lint.methods import quote
 from dscheck.checker.search.lint.positions import list_reached_values
 from dscheck.common.option_names import format_option
@@ -25,43 +27,99 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
+    from dscheck.checker.search.lint.process_graph import ProcessGraph
     from dscheck.checker.search.symbolic.report import SymbolicReport
 
 _MAX_NAMED: Final = 4
 
 
-def find_stuck_processes(system: System, store: StateStore, report: Report | SymbolicReport) -> Iterator[str]:
+def find_stuck_processes(
+    system: System,
+    store: StateStore,
+    report: Report | SymbolicReport,
+    build_graph: Callable[[], ProcessGraph | None],
+) -> Iterator[str]:
     processes = system.model.layout.processes
     has_own_ends = not system.model.declared("ends")[0].is_implicit
     explained = set(processes.left_sites)
-    advice = (
-        f"{format_option('deadlock', 'True')} shows the trace; if that is intended, write an @ends method"
-    )
-    for state in () if has_own_ends else _list_stuck_states(system, store, report):
-        if state is None:
-            yield f"a walk ends while a process still waits. {advice}"
-            continue
-        stuck = _list_stuck(system, state)
-        explained.update(stack.identify() for paused in stuck.values() for stack in paused.list_stacks())
-        yield f"a run ends with a stuck process: {_describe_all(system, state, stuck)}. {advice}"
+    if not has_own_ends:
+        for warning, stuck in _warn_of_runs(system, store, report, build_graph):
+            explained.update(stack.identify() for paused in stuck for stack in paused.list_stacks())
+            yield warning
     if report.stop == "exhausted" and not report.pruned and not (has_own_ends and report.ended != 0):
         for process, paused in list_reached_values(system, store, list(processes)):
             yield from _warn_of_position(process, paused, explained)
 
 
-def _list_stuck_states(
-    system: System, store: StateStore, report: Report | SymbolicReport
-) -> list[State | None]:
-    """Return one if there is any. Walks keep no states, and give None for it."""
+class _Warning(NamedTuple):
+    text: str
+    stuck: Collection[Paused] = ()
+
+
+def _warn_of_runs(
+    system: System,
+    store: StateStore,
+    report: Report | SymbolicReport,
+    build_graph: Callable[[], ProcessGraph | None],
+) -> Iterator[_Warning]:
+    if isinstance(report, Report) and report.walks:
+        if any(tree == system.trees("ends")[0] for tree, _ in report.reached):
+            yield _Warning(f"a walk ends while a process still waits. {_advise()}")
+        return
+    state, processes = _find_suspect_state(system, store, report), list(system.model.layout.processes)
+    may_poll = any(is_in_loop(paused) for _, paused in list_reached_values(system, store, processes))
+    if may_poll and (graph := build_graph()):
+        yield from _warn_from_graph(graph)
+    elif state is not None:
+        yield _warn_of_end(system, state, _list_stuck(system, state))
+
+
+def _find_suspect_state(system: System, store: StateStore, report: Report | SymbolicReport) -> State | None:
+    """Return a terminal state that fails the implicit @ends, if there is one."""
     tree = system.trees("ends")[0]
     if isinstance(report, Report):
         indexes = (index for reached, index in report.reached if reached == tree)
-        return [state_at(store.path(index), -1) if index >= 0 else None for index in indexes]
+        return next((state_at(store.path(index), -1) for index in indexes), None)
     if not report.ended:
-        return []
+        return None
     space = report.sets.space
-    state = space.diagrams.pick(space.select_deadlocks(report.sets.expanded, [tree]))
-    return [] if state is None else [state]
+    return space.diagrams.pick(space.select_deadlocks(report.sets.expanded, [tree]))
+
+
+def _warn_from_graph(graph: ProcessGraph) -> Iterator[_Warning]:
+    """Yield the first terminal state with a stuck process, and an instance of each process that polls."""
+    idleness, system = Idleness(graph), graph.system
+    stuck = {place: idleness.list_stuck_states(place) for place in graph.moves}
+    if terminal := [index for states in stuck.values() for index in states if not graph.successors[index]]:
+        index = min(terminal)
+        waiting = {place: graph.get_paused(place, index) for place in stuck if index in stuck[place]}
+        yield _warn_of_end(system, graph.states[index], waiting)
+    reported: set[Process] = set()
+    for place, process in system.model.layout.processes.places.items():
+        if process not in reported and (paused := _find_polling(graph, place, stuck[place])):
+            reported.add(process)
+            location = " and ".join(map(paused.locate, paused.list_stacks()))
+            yield _Warning(
+                f"in some run, {place} polls forever {location}, and can never go on. A @recoverable "
+                "property shows the trace; if that is intended, write an @ends method"
+            )
+
+
+def _find_polling(graph: ProcessGraph, place: ProcessPlace, stuck: set[int]) -> Paused | None:
+    """Return a value with which a stuck instance always has further steps, and not only some last ones."""
+    if not (stepping := stuck.intersection(move.source for move in graph.moves[place])):
+        return None
+    forever = stepping - graph.list_able(graph.list_unable(stepping))
+    return graph.get_paused(place, min(forever)) if forever else None
+
+
+def _warn_of_end(system: System, state: State, stuck: dict[ProcessPlace, Paused]) -> _Warning:
+    text = f"a run ends with a stuck process: {_describe_all(system, state, stuck)}. {_advise()}"
+    return _Warning(text, stuck.values())
+
+
+def _advise() -> str:
+    return f"{format_option('deadlock', 'True')} shows the trace; if that is intended, write an @ends method"
 
 
 def _list_stuck(system: System, state: State) -> dict[ProcessPlace, Paused]:

@@ -54,8 +54,9 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 
 def _format_attributes(number: int, step: Step) -> str:
-    call = format_call(step)
-    label = "\n".join([f"{number}. {call}", *map(str, step.operations), *map(str, step.shown_changes)])
+    calls = (f"calls {call}" for call in step.calls)
+    parts = [f"{number}. {format_call(step)}", *step.source, *calls, *step.operations, *step.shown_changes]
+    label = "\n".join(map(str, parts))
     colour = ', fillcolor="#fbe3e0"' if step.kind == "fault" else ""
     return f"label={quote(label)}{colour}{'' if step.is_needed else ', fontcolor=gray'}"
 

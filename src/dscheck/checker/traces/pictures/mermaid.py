@@ -22,10 +22,12 @@ from dscheck.common.text import escape_unprintable
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
-    from dscheck.checker.traces.trace import Step, Trace
+    from dscheck.checker.traces.trace import Step, Trace, TraceCall
 
 _ARROWS: Final = {Delivery.RECEIVED: "->>", Delivery.LOST: "-x", Delivery.IN_FLIGHT: "--)"}
 
+_MODEL_LANE: Final = "model"
+"""The caller for a process without a node."""
 _ANONYMOUS_LANE: Final = "anonymous"
 """The sender of messages that have no source."""
 
@@ -36,9 +38,11 @@ def render_mermaid(trace: Trace, finding: Finding | None = None) -> str:
 
 
 def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
-    transmissions, nodes = find_arrows(trace), trace.nodes or ("model",)
+    transmissions, nodes = find_arrows(trace), trace.nodes or (_MODEL_LANE,)
     if any(not arrow.message.src for arrow in transmissions):  # every Mermaid arrow needs a source
         nodes = (_ANONYMOUS_LANE, *nodes)
+    if any(step.calls and not step.actor for step in trace.steps) and _MODEL_LANE not in nodes:
+        nodes = (*nodes, _MODEL_LANE)
     lanes = {name: f"n{index}" for index, name in enumerate(nodes)}  # a node name may be a Mermaid keyword
     yield from (f"participant {lane} as {_escape(name)}" for name, lane in lanes.items())
     if trace.free:
@@ -48,7 +52,9 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
         if trace.loop == number - 1:
             yield "loop forever"
         yield from (_format_arrow(arrow, lanes) for arrow in transmissions if arrow.arrived == number)
-        yield f"Note over {lanes.get(step.actor) or _span_all(lanes)}: {number}. {_format_step(step)}"
+        if not step.is_local:
+            yield from (line for call in step.calls for line in _format_call(call, step, lanes))
+            yield f"Note over {lanes.get(step.actor) or _span_all(lanes)}: {number}. {_format_step(step)}"
     if trace.loop is not None and trace.steps[trace.loop :]:
         yield "end"
     yield from (
@@ -60,8 +66,19 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 
 def _format_step(step: Step) -> str:
-    call = format_call(step)
-    return "<br/>".join(map(_escape, [call, *map(str, step.operations), *map(str, step.shown_changes)]))
+    parts = [format_call(step), *step.source, *step.operations, *step.shown_changes]
+    return "<br/>".join(_escape(str(part)) for part in parts)
+
+
+def _format_call(call: TraceCall, step: Step, lanes: dict[str, str]) -> Iterator[str]:
+    """A delayed request is drawn as the message that it becomes."""
+    caller, callee = lanes[step.actor or _MODEL_LANE], lanes[call.node]
+    if call.has_run:
+        yield f"{caller}->>{callee}: {_escape(call.request)}"
+        arrow, reply = "--x" if call.fault else "-->>", call.reply.removeprefix("-> ") or "None"
+        yield f"{callee}{arrow}{caller}: {_escape(reply)}"
+    elif not step.sent:
+        yield f"{caller}-x{callee}: {_escape(call.request)}"
 
 
 def _format_arrow(arrow: Arrow, lanes: dict[str, str]) -> str:

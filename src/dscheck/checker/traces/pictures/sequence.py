@@ -7,6 +7,8 @@ Time runs down, with one row for each step:
       1      [put] -----.      |          + Put(value='A') c1->s1
       2        |         '-> [on_put]     s1.value: None => 'A'
 
+A call is an arrow to a second box, on the callee's lane. A local step has an empty row of little height.
+
 Lengths are in pixels. A `role` is the CSS class that gives a line of text its colour.
 """
 
@@ -18,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
 from dscheck.checker.traces.terminal import format_start, format_step
-from dscheck.checker.traces.trace import Step, format_call
+from dscheck.checker.traces.trace import Step, TraceCall, format_call
 from dscheck.common.html.document import colours
 from dscheck.common.html.sequence import read_style, render_arrow_end, render_lane_name
 from dscheck.common.html.svg import CHARACTER_WIDTH, element, text, text_width, title
@@ -40,6 +42,9 @@ _HEADER_HEIGHT: Final = 44.0
 _LINE_HEIGHT: Final = 15.0
 _BOX_HALF_HEIGHT: Final = 11.0
 """For a box with one line."""
+_LOCAL_STEP_HEIGHT: Final = 4.0
+_CALL_GAP: Final = 44.0
+"""What a lane needs beyond the width of a callee's box, for the arrows."""
 _ANONYMOUS_ARROW_LENGTH: Final = 26.0
 """For a message that has no sender."""
 _BOX_COLUMNS: Final = 28
@@ -60,19 +65,37 @@ _NETWORK_FAULTS: Final = ("lose", "partition", "heal")
 
 
 @dataclass
+class _Box:
+    lines: list[tuple[str, str]]
+    """The role and the text of each."""
+
+    @property
+    def half_height(self) -> float:
+        return _BOX_HALF_HEIGHT + _LINE_HEIGHT / 2 * (len(self.lines) - 1)
+
+    @property
+    def width(self) -> float:
+        return max((text_width(line) for _, line in self.lines), default=0.0) + 18
+
+
+@dataclass
 class _Row:
     number: int
     step: Step
     lane: str | None
     """None if it has no box: for the set-up, and for a fault of the network."""
-    box_lines: list[tuple[str, str]]
-    """(role, text) of each line in its box: the action, and the message that it receives."""
+    box: _Box
+    """It has the action, and the message that it receives."""
     notes: list[tuple[str, str]]
     """(role, text) of each line to the right of the lanes."""
+    callees: dict[str, _Box] = field(default_factory=dict)
+    """For each node that the step calls: the requests and their replies."""
     top: float = 0.0
 
     @property
     def height(self) -> float:
+        if self.step.is_local:
+            return _LOCAL_STEP_HEIGHT
         return max(36.0, 2 * self.half_height + 10, _LINE_HEIGHT * len(self.notes) + 12)
 
     @property
@@ -82,11 +105,11 @@ class _Row:
 
     @property
     def half_height(self) -> float:
-        return _BOX_HALF_HEIGHT + _LINE_HEIGHT / 2 * (len(self.box_lines) - 1)
+        return max(box.half_height for box in (self.box, *self.callees.values()))
 
     @property
     def width(self) -> float:
-        return max((text_width(line) for _, line in self.box_lines), default=0.0) + 18
+        return self.box.width
 
 
 @dataclass
@@ -161,6 +184,8 @@ def _compute_layout(trace: Trace, finding: Finding | None) -> _Layout:
     for row in rows:
         if row.lane is not None:
             widths[row.lane] = max(widths[row.lane], row.width + 22)
+        for name, box in row.callees.items():
+            widths[name] = max(widths[name], box.width + _CALL_GAP)
     right = _GUTTER_WIDTH
     for name in names:
         width = max(widths[name], 84.0)
@@ -173,7 +198,7 @@ def _compute_layout(trace: Trace, finding: Finding | None) -> _Layout:
 
 def _build_setup_row(trace: Trace) -> _Row:
     lines = [("note", "set-up"), *((line.role, line.text.strip()) for line in format_start(trace))]
-    return _Row(0, Step("set-up"), None, [], _wrap_notes(lines))
+    return _Row(0, Step("set-up"), None, _Box([]), _wrap_notes(lines))
 
 
 def _wrap_notes(lines: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
@@ -185,15 +210,32 @@ def _wrap_notes(lines: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
 
 
 def _build_row(number: int, step: Step) -> _Row:
+    if step.is_local:
+        return _Row(number, step, None, _Box([]), [])
     is_network_fault = step.kind == "fault" and step.name in _NETWORK_FAULTS
     lines = [("bad", step.label)] if is_network_fault else []
     if step.kind == REJECTED:
         lines.append(("bad", f"✕ {step.place} does not fit the model"))
     elif step.place:
         lines.append(("note", step.place))
-    lines += [(line.role, line.text.strip()) for line in format_step(step)]
-    lane = None if is_network_fault else step.actor or MODEL_LANE
-    return _Row(number, step, lane, [] if is_network_fault else list(_format_box(step)), _wrap_notes(lines))
+    lines += [(line.role, line.text.strip()) for line in format_step(step, shows_calls=False)]
+    if is_network_fault:
+        return _Row(number, step, None, _Box([]), _wrap_notes(lines))
+    callees: dict[str, _Box] = {}
+    for call in step.calls:
+        if call.has_run and call.node != step.actor:
+            callees.setdefault(call.node, _Box([])).lines.extend(_format_callee(call))
+            lines += [("bad", call.fault)] if call.fault else []
+        else:
+            lines.append(("bad" if call.fault else "sent", f"calls {call}"))
+    box = _Box(list(_format_box(step)))
+    return _Row(number, step, step.actor or MODEL_LANE, box, _wrap_notes(lines), callees)
+
+
+def _format_callee(call: TraceCall) -> Iterator[tuple[str, str]]:
+    yield from (("call", part) for part in wrap_words(call.request, _BOX_COLUMNS))
+    if call.reply:
+        yield from (("message", part) for part in wrap_words(call.reply, _BOX_COLUMNS))
 
 
 def _format_box(step: Step) -> Iterator[tuple[str, str]]:
@@ -210,7 +252,8 @@ def _format_box(step: Step) -> Iterator[tuple[str, str]]:
 def _select_lanes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -> list[str]:
     involved = {value for _, value in finding.arguments} if finding is not None else set()
     for row in rows:
-        involved |= {row.lane or "", *row.step.others}
+        involved |= {row.lane or "", *row.step.others, *row.step.accessed}
+        involved |= {call.node for call in row.step.calls}
         for message in (*row.step.sent, row.step.message):
             involved |= {message.src, message.dst} if message is not None else set()
     lanes = [name for name in trace.nodes if name in involved]
@@ -222,7 +265,9 @@ def _select_lanes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -
 
 def _render_stripe(layout: _Layout, row: _Row) -> str:
     stripe = element("rect", x=0.0, y=row.top, width=layout.width, height=row.height, rx=4)
-    number = text(str(row.number), x=_GUTTER_WIDTH - 12, y=row.middle + 4, class_="number")
+    number = text(
+        "" if row.step.is_local else str(row.number), x=_GUTTER_WIDTH - 12, y=row.middle + 4, class_="number"
+    )
     classes = "stripe rejected" if row.step.kind == REJECTED else "stripe"
     return element("g", stripe, number, class_=classes, data_step=row.number)
 
@@ -330,17 +375,53 @@ def _describe_arrow(arrow: Arrow) -> str:
 def _render_step(layout: _Layout, row: _Row) -> Iterator[str]:
     faded = "" if row.step.is_needed else " irrelevant"
     if row.lane is not None:
-        x, top = layout.lanes[row.lane], row.middle - row.half_height
-        words = [
-            text(words, x=x, y=top + 15 + _LINE_HEIGHT * index, class_=f"middle {role}")
-            for index, (role, words) in enumerate(row.box_lines)
-        ]
-        box = element("rect", x=x - row.width / 2, y=top, width=row.width, height=2 * row.half_height, rx=6)
-        links = [part for name in row.step.others for part in _render_link(layout, row, name)]
-        yield element("g", title(row.step.label), *links, box, *words, class_=f"step {row.step.kind}{faded}")
+        others = dict.fromkeys((*row.step.others, *row.step.accessed))
+        called = {call.node for call in row.step.calls}
+        links = [part for name in others if name not in called for part in _render_link(layout, row, name)]
+        box = _render_box(row.box, layout.lanes[row.lane], row.middle)
+        yield from _render_calls(layout, row, layout.lanes[row.lane], faded)
+        yield element("g", title(row.step.label), *links, *box, class_=f"step {row.step.kind}{faded}")
     for index, (role, note) in enumerate(row.notes):
         y = row.top + 20 + _LINE_HEIGHT * index
         yield text(note, x=layout.notes_x, y=y, class_=f"effect {role}{faded}")
+
+
+def _render_box(box: _Box, x: float, y: float) -> Iterator[str]:
+    """Render a box around a point."""
+    top = y - box.half_height
+    yield element("rect", x=x - box.width / 2, y=top, width=box.width, height=2 * box.half_height, rx=6)
+    for index, (role, words) in enumerate(box.lines):
+        yield text(words, x=x, y=top + 15 + _LINE_HEIGHT * index, class_=f"middle {role}")
+
+
+def _render_calls(layout: _Layout, row: _Row, caller_x: float, faded: str) -> Iterator[str]:
+    """Render an arrow for each request, and a dashed one back for its reply.
+
+    A delayed request has the arrow of the message that it becomes.
+    """
+    for name, call in {call.node: call for call in row.step.calls if call.node != row.lane}.items():
+        if not call.has_run and row.step.sent:
+            continue
+        callee_x, box = layout.lanes[name], row.callees.get(name, _Box([]))
+        direction = 1.0 if callee_x > caller_x else -1.0
+        near, far = caller_x + direction * (row.width / 2 + 2), callee_x - direction * (box.width / 2 + 2)
+        tooltip = title(str(call))
+        request = _render_level_arrow(near, far, row.middle - 4, is_lost=not call.has_run)
+        yield element("g", tooltip, *request, class_=f"arrow {'received' if call.has_run else 'lost'}{faded}")
+        if call.has_run:
+            reply = _render_level_arrow(far, near, row.middle + 5, is_lost=bool(call.fault))
+            yield element(
+                "g", tooltip, *reply, class_=f"arrow reply {'lost' if call.fault else 'received'}{faded}"
+            )
+            yield element(
+                "g", tooltip, *_render_box(box, callee_x, row.middle), class_=f"step receive{faded}"
+            )
+
+
+def _render_level_arrow(start_x: float, end_x: float, y: float, *, is_lost: bool) -> list[str]:
+    direction = 1.0 if end_x > start_x else -1.0
+    head = render_arrow_end("lost" if is_lost else "received", end_x, y, direction)
+    return [_render_path(start_x, y, end_x, y, direction), head]
 
 
 def _render_link(layout: _Layout, row: _Row, name: str) -> Iterator[str]:

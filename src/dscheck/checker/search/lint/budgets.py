@@ -1,0 +1,29 @@
+"""Budgets that no step uses. The report would name faults that the search has never tried."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.diagnostics.coverage import StateStore
+
+_REASONS: Final = {
+    "lose": "no message is sent, and no process calls a @remote method",
+    "duplicate": "no message is received; to repeat a call, let its caller retry after a TimeoutError",
+    "crash": "the model has no nodes",
+    "partition": "the model has fewer than two nodes",
+}
+"""A budget for restarts is left out, since it is meant to be unused while that for crashes is 0."""
+
+
+def find_unused_budgets(system: System, store: StateStore) -> Iterator[str]:
+    """`store` must have all reachable states."""
+    layout = system.model.layout
+    faults = [fault for fault in _REASONS if layout.can_happen(fault)]
+    codes = store.values() if faults else []
+    for fault in faults:
+        budget = layout.budgets[fault]
+        if len(codes[system.encoding.slots[budget].number]) == 1:
+            yield f"no step uses the budget `{budget}`: {_REASONS[fault]}"

@@ -1,0 +1,63 @@
+"""Adds to the steps of a model with processes what they did: their source, their calls and their nodes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.nodes import Node
+from dscheck.checker.traces.execution import trace_step
+from dscheck.checker.traces.slicing import find_read_slots
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.notation.run import Place
+    from dscheck.checker.rules.instances import Occurrence
+    from dscheck.checker.rules.slot import State
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.traces.trace import Step
+
+
+def describe_process_step(
+    system: System, occurrence: Occurrence, step: Step, states: tuple[State, State]
+) -> Step:
+    """`states` are those before and after it."""
+    layout = system.model.layout
+    written = [place for place, _, _ in occurrence.writes]
+    step = replace(step, internal=tuple(_name(place) for place in written if _is_private(layout, place)))
+    if "processes" not in vars(occurrence.instance.source):
+        return step
+    source, calls = trace_step(system, occurrence.instance, states, step.picks)
+    own = [place for place in written if layout.processes.find_owner(place)]
+    if any(call.is_remote for call in calls):  # the process stays in its line
+        step = replace(step, internal=(*step.internal, *map(_name, own)))
+    numbers = find_read_slots(system, occurrence.path)
+    read = [slot.place for slot in system.encoding.slots.all() if slot.number in numbers]
+    built_in = {*layout.processes.places, *layout.up.values(), *layout.crash_counts.values()}
+    variables = [place for place in (*read, *written) if place not in built_in]
+    owners = {place.owner for place in variables}
+    accessed = tuple(node.name for node in layout.nodes if node in owners and node.name != step.actor)
+    has_effect = any((calls, step.chosen, step.sent, step.removed, step.printed, step.operations))
+    is_local = (
+        not has_effect
+        and all(_is_private(layout, place) for place in variables)
+        and any(_is_calling(system, place, states[1]) for place in own)
+    )
+    return replace(step, source=source, calls=calls, accessed=accessed, is_local=is_local)
+
+
+def _name(place: Place) -> str:
+    return str(place.within or place)
+
+
+def _is_private(layout: Layout, place: Place) -> bool:
+    """Return whether it is a count of crashes, or a variable such as `_sessions` of a node that is called."""
+    if not isinstance(place.owner, Node):
+        return False
+    is_private = place.owner in layout.remote_nodes and place.name.startswith("_")
+    return is_private or place is layout.crash_counts.get(place.owner)
+
+
+def _is_calling(system: System, place: Place, state: State) -> bool:
+    return any(stack.request for stack in unpack(system.view(state).value(place)).list_stacks())
