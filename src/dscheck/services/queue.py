@@ -1,0 +1,328 @@
+"""A work queue with acknowledgements, such as RabbitMQ, SQS or beanstalkd.
+
+Each call of `receive` has a *receipt*, which names its delivery in `ack`, `nack` and `reject`. A real server
+never repeats a receipt, so an endless loop would have infinitely many states. Here the client's side of a
+call frees the receipt once no process and no late request can use it.
+"""
+
+from __future__ import annotations
+
+from asyncio import CancelledError
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any, Final, Literal, NamedTuple
+
+from dscheck import Caller, ModelError, Node, Steps, action, caller, choose, remote, require, var, volatile
+
+_IGNORED: Final = "to ignore the stale request"
+_ACCEPTED: Final = "to accept the stale request"
+
+
+@dataclass(frozen=True)
+class Receipt:
+    consumer: Caller
+    number: int
+
+    def __repr__(self) -> str:
+        return str(self.consumer.node or "consumer")
+
+
+@dataclass(frozen=True)
+class Delivery:
+    """A message as a consumer has received it."""
+
+    body: Any
+    _count: int | None
+    """None above the queue's `count_limit`."""
+    _receipt: Receipt
+
+    @property
+    def redelivered(self) -> bool:
+        """Whether the queue has delivered the message before."""
+        return self._count != 1
+
+    @property
+    def deliveries(self) -> int:
+        """How often the queue has delivered the message, including this time."""
+        if self._count is None:
+            raise ModelError(
+                f"deliveries: the message {self.body!r} was delivered more often than the queue counts; "
+                "raise the queue's count_limit, or set its max_deliveries"
+            )
+        return self._count
+
+    def __repr__(self) -> str:
+        return f"Delivery({self.body!r}, redelivered)" if self.redelivered else f"Delivery({self.body!r})"
+
+
+class Entry(NamedTuple):
+    """A message in the queue."""
+
+    body: Any
+    deliveries: int | None = 0
+    is_ready: bool = True
+    receipts: tuple[Receipt, ...] = ()
+    """Those of its deliveries that may still be acknowledged, including stale ones."""
+
+
+class Queue(Node):
+    """A work queue with at-least-once delivery, such as RabbitMQ, SQS or beanstalkd.
+
+        def setup(self):
+            [self.queue] = self.make(Queue, 1, "queue")
+            self.queue.publish("job")
+
+        @process
+        async def work(self, w: Worker):
+            while True:
+                message = await self.queue.receive()
+                self.done.add(message.body)
+                await self.queue.ack(message)
+
+    A received message is hidden from other consumers, and stays in the queue until its `ack`. In these cases
+    a later step of the queue makes it ready again:
+
+    * The consumer calls `nack`.
+    * The consumer or the queue crashes. The messages themselves are durable.
+    * A `receive`, `ack`, `nack` or `reject` of it times out or is cancelled, and leaves it in the queue.
+    * Its visibility timeout expires while the consumer still works.
+
+    After a visibility timeout or a crash of the queue, the delivery is *stale*. Its `ack`, `nack` or `reject`
+    may or may not take effect, and reports neither. So even an acknowledged message may be delivered again,
+    as it may when RabbitMQ loses an unconfirmed `ack` or SQS keeps a copy.
+    A `publish` that is repeated after a TimeoutError may add the message twice.
+
+    It leaves out exchanges, priorities, delays, expiry, limits on length and prefetch, deduplication,
+    several message groups, and messages that are not durable. It has no clock, so for a consumer that extends
+    its timeout in time, set `timeouts = 0`. The timeout never has to expire, so a consumer that gives up on a
+    message must call `nack`, even if the real one just waits for the timeout.
+
+    Attributes:
+        order: With "any", `receive` returns any ready message, as in a standard queue of SQS. With "fifo",
+            it returns the oldest, as in RabbitMQ and beanstalkd; later messages may still overtake one that
+            is not ready again yet. With "strict", a message also waits until all older ones have left the
+            queue, as in one message group of an SQS FIFO queue.
+        timeouts: How many visibility timeouts may expire in one run.
+        max_deliveries: After so many deliveries, a message becomes a dead letter instead of ready. This is
+            `maxReceiveCount` in SQS, and `x-delivery-limit` plus one in RabbitMQ.
+        ignores_stale_acks: Whether a stale `ack`, `nack` or `reject` never takes effect, as in RabbitMQ.
+        count_limit: Without `max_deliveries`, the count stops here, so that endless retries have finitely
+            many states. Reading a higher `deliveries` is an error.
+    """
+
+    order: Literal["any", "fifo", "strict"] = "any"
+    timeouts: int = 1
+    max_deliveries: int | None = None
+    ignores_stale_acks: bool = False
+    count_limit: int = 4
+
+    _entries: tuple[Entry, ...] = var(())
+    _dead_letters: tuple[Any, ...] = var(())
+    _timeouts_so_far: int = var(0)
+    _receipts: dict[Receipt, Literal["open", "retired"]] = var({})
+    """The receipts in use. The consumer of an open one waits for a message, or works on it. A retired one is
+    that of a failed call, and stays in use for a retry or a late request."""
+    _current: dict[Receipt, None] = volatile({})
+    """The receipts of the deliveries that are not stale. A set would need an audit of its order."""
+
+    @property
+    def messages(self) -> list[Any]:
+        """The bodies of the messages in the queue, oldest first, whether ready or not."""
+        return [entry.body for entry in self._entries]
+
+    @property
+    def ready(self) -> list[Any]:
+        """The bodies of those that wait for a consumer."""
+        return [entry.body for entry in self._entries if entry.is_ready]
+
+    @property
+    def dead_letters(self) -> list[Any]:
+        """The bodies of the messages that were rejected or have reached `max_deliveries`."""
+        return list(self._dead_letters)
+
+    @remote
+    def publish(self, body: Any) -> None:
+        """Add a message, and wait for the confirmation. In `setup`, call it without `await`."""
+        self._entries += (Entry(body),)
+
+    def receive(self, *, wait: bool = True) -> Steps[Any]:
+        """Wait for a message, and return its `Delivery`. With `wait=False`, return None if none is ready."""
+        receipt = self._open_receipt()
+        try:
+            delivery = yield from (self._receive(receipt) if wait else self._receive(receipt, wait=False))
+        except TimeoutError:
+            self._receipts[receipt] = "retired"
+            raise
+        except CancelledError:
+            self._close(receipt)
+            raise
+        if delivery is None:
+            self._close(receipt)
+        return delivery
+
+    def ack(self, message: Delivery) -> Steps[None]:
+        """Delete a received message."""
+        yield from self._settle(self._ack, message)
+
+    def nack(self, message: Delivery) -> Steps[None]:
+        """Give a received message back, for another delivery."""
+        yield from self._settle(self._nack, message)
+
+    def reject(self, message: Delivery) -> Steps[None]:
+        """Move a received message to the dead letters."""
+        yield from self._settle(self._reject, message)
+
+    # -- the client's side
+
+    def _settle(self, method: Callable[[Delivery], Iterable[Any]], message: Delivery) -> Steps[None]:
+        if not isinstance(message, Delivery):
+            raise ModelError(
+                f"{self}: {message!r} is no Delivery; pass what `await {self}.receive()` returns"
+            )
+        receipt = message._receipt
+        if receipt not in self._receipts:
+            raise ModelError(
+                f"{self}: {message!r} is already settled; "
+                "call only one of ack, nack and reject, and again only after a timeout"
+            )
+        try:
+            yield from method(message)
+        except (TimeoutError, CancelledError):
+            self._receipts[receipt] = "retired"
+            raise
+        self._close(receipt)
+
+    def _open_receipt(self) -> Receipt:
+        receipt = Receipt(caller(), 0)
+        while receipt in self._receipts:
+            receipt = Receipt(receipt.consumer, receipt.number + 1)
+        self._receipts[receipt] = "open"
+        return receipt
+
+    def _is_open(self, receipt: Receipt) -> bool:
+        return self._receipts.get(receipt) == "open"
+
+    def _close(self, receipt: Receipt) -> None:
+        if not self._is_open(receipt):
+            return
+        del self._receipts[receipt]
+        self._current.pop(receipt, None)
+        if (index := self._find(receipt)) is not None:
+            entry = self._entries[index]
+            others = tuple(other for other in entry.receipts if other != receipt)
+            self._replace(index, entry._replace(receipts=others))
+
+    # -- the server's side
+
+    @remote
+    def _receive(self, receipt: Receipt, wait: bool = True) -> Delivery | None:
+        index = self._find(receipt)  # only a late request of a cancelled call can have taken a message
+        if index is None:
+            candidates = self._list_candidates()
+            if not candidates and not wait:
+                return None
+            index = self._pick(candidates)
+            self._deliver(index, receipt)
+        entry = self._entries[index]
+        return Delivery(entry.body, entry.deliveries, receipt)
+
+    @remote
+    def _ack(self, message: Delivery) -> None:
+        if (index := self._revoke(message)) is not None:
+            self._replace(index)
+
+    @remote
+    def _nack(self, message: Delivery) -> None:
+        self._revoke(message)
+
+    @remote
+    def _reject(self, message: Delivery) -> None:
+        if (index := self._revoke(message)) is not None:
+            self._move_to_dead_letters(index)
+
+    @action(fair=False)
+    def time_out(self) -> None:
+        """Let the visibility timeout of a message expire while its consumer still works."""
+        require(self._timeouts_so_far < self.timeouts)
+        index = self._pick([index for index, entry in enumerate(self._entries) if self._is_held(entry)])
+        print(f"the visibility timeout of {self._entries[index].body!r} expires")
+        self._timeouts_so_far += 1
+        self._put_back(index)
+
+    @action
+    def requeue(self) -> None:
+        """Make a message ready that no consumer holds any longer, or move it to the dead letters."""
+        hidden = [index for index, entry in enumerate(self._entries) if not entry.is_ready]
+        self._put_back(self._pick([index for index in hidden if not self._is_held(self._entries[index])]))
+
+    def _put_back(self, index: int) -> None:
+        entry = self._entries[index]
+        self._make_stale(entry)
+        if self.max_deliveries is not None and entry.deliveries == self.max_deliveries:
+            self._move_to_dead_letters(index)
+            print(f"{entry.body!r} has reached max_deliveries, and is a dead letter")
+        else:
+            self._replace(index, entry._replace(is_ready=True))
+            print(f"{entry.body!r} is ready again")
+
+    def _list_candidates(self) -> list[int]:
+        """Return the indices of the messages that may be delivered next."""
+        ready = [index for index, entry in enumerate(self._entries) if entry.is_ready]
+        if self.order == "any":
+            return ready
+        if self.order == "fifo":
+            return ready[:1]
+        if self.order == "strict":
+            return [0] if 0 in ready else []
+        raise ModelError(f'{self}.order: {self.order!r} is unknown; write "any", "fifo" or "strict"')
+
+    def _deliver(self, index: int, receipt: Receipt) -> None:
+        if self.max_deliveries is not None and self.max_deliveries < 1:
+            raise ModelError(
+                f"{self}.max_deliveries: {self.max_deliveries} is below 1; for no limit, write None"
+            )
+        body, deliveries, _, receipts = self._entries[index]
+        limit = self.max_deliveries or self.count_limit
+        deliveries = None if deliveries is None or deliveries >= limit else deliveries + 1
+        if self._is_open(receipt):  # otherwise the request is late, and no consumer gets the message
+            receipts += (receipt,)
+            self._current[receipt] = None
+        self._replace(index, Entry(body, deliveries, False, receipts))
+
+    def _is_held(self, entry: Entry) -> bool:
+        return any(
+            receipt in self._current and self._is_open(receipt) and not receipt.consumer.has_crashed
+            for receipt in entry.receipts
+        )
+
+    def _find(self, receipt: Receipt) -> int | None:
+        return next((index for index, entry in enumerate(self._entries) if receipt in entry.receipts), None)
+
+    def _revoke(self, message: Delivery) -> int | None:
+        """Take a message from its consumer and return its index, unless the request has no effect."""
+        index = self._find(message._receipt)
+        if index is None:
+            return None
+        is_stale = message._receipt not in self._current
+        if is_stale and (self.ignores_stale_acks or choose((_IGNORED, _ACCEPTED)) == _IGNORED):
+            return None
+        self._make_stale(self._entries[index])
+        return index
+
+    def _make_stale(self, entry: Entry) -> None:
+        for receipt in entry.receipts:
+            self._current.pop(receipt, None)
+
+    def _move_to_dead_letters(self, index: int) -> None:
+        self._dead_letters += (self._entries[index].body,)
+        self._replace(index)
+
+    def _replace(self, index: int, *entries: Entry) -> None:
+        self._entries = (*self._entries[:index], *entries, *self._entries[index + 1 :])
+
+    def _pick(self, indices: list[int]) -> int:
+        """Choose a message, or block if there is none. A trace shows its body, unless it is the only one."""
+        if len(indices) == 1:
+            return indices[0]
+        index, _ = choose([(index, self._entries[index].body) for index in indices])
+        return index
