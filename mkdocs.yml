@@ -111,6 +111,7 @@ nav:
       - Write a model:
           - models/properties.md
           - models/processes.md
+          - models/calls.md
           - models/networks-and-faults.md
           - models/clocks.md
           - models/liveness.md

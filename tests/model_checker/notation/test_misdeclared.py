@@ -284,12 +284,6 @@ def marked_value() -> None:
     always("holds")  # type: ignore[type-var]
 
 
-def marked_on_a_node() -> None:
-    class Wrong(Node):
-        @action
-        def act(self) -> None: ...
-
-
 @pytest.mark.parametrize(
     ("misuse", "message"),
     [
@@ -306,11 +300,6 @@ def marked_on_a_node() -> None:
         (
             marked_value,
             "@always: 'holds' is not a method; write `@always` right above `def name(self, ...)`",
-        ),
-        (
-            marked_on_a_node,
-            "Wrong.act: @action belongs on a method of the model; "
-            "write `def act(self, node: Wrong, ...)` there",
         ),
     ],
 )
