@@ -619,3 +619,17 @@ def test_a_direct_run_notices_any_change_to_a_container_in_a_dict(change):
     result = explore(Nested(), direct="on", depth=1)
     assert result.levels == (1, 1)
     assert [(cost.direct_runs > 0, cost.tracked_runs) for cost in result.profile] == [(True, 0)]
+
+
+def test_an_initial_entry_may_be_an_empty_tuple():
+    class Tables(Model):
+        rows: dict[str, tuple[int, ...]] = var({})
+
+        def setup(self):
+            self.rows["t"] = ()
+
+        @action
+        def fill(self):
+            self.rows["t"] = (1,)
+
+    assert explore(Tables()).states == 2

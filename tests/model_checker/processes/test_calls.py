@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import suppress
+from typing import Literal
 
 import pytest
 
@@ -20,6 +21,7 @@ from dscheck import (
     param,
     process,
     remote,
+    replay,
     require,
     var,
 )
@@ -419,3 +421,111 @@ def test_caller_needs_a_process():
 
     with pytest.raises(ModelError, match=r"caller\(\) is for the processes"):
         explore(Acting())
+
+
+class Registry(Node):
+    ranks: dict = var({})
+    names: set[str] = var({"a", "b"})
+    first: str = var("a")
+
+    @remote
+    def rank(self, name):
+        self.ranks[name] = 1
+
+    @remote
+    def pick_ranked(self):
+        self.first = next(iter(self.ranks)) if len(self.ranks) == 2 else "a"
+
+    @remote
+    def pick_from(self, ranks):
+        self.first = next(iter(ranks)) if len(ranks) == 2 else "a"
+
+    @remote
+    def list_ranks(self):
+        return self.ranks
+
+    @remote
+    def pick_name(self):
+        if self.ranks:
+            self.first = next(iter(self.names))
+
+    @always
+    def picks_a(self):
+        return self.first == "a"
+
+
+class Ranking(Model):
+    def setup(self):
+        [self.registry] = self.make(Registry, 1, "r")
+
+    @process
+    def rank(self, name: Literal["a", "b"]):
+        yield from self.registry.rank(name)
+
+
+class OrderInMethod(Ranking):
+    @process
+    def pick(self):
+        yield from self.registry.pick_ranked()
+
+
+class OrderInArgument(Ranking):
+    @process
+    def pick(self):
+        yield from self.registry.pick_from(self.registry.ranks)
+
+
+class OrderInResult(Ranking):
+    @process
+    async def pick(self):
+        ranks = await self.registry.list_ranks()
+        self.registry.first = next(iter(ranks)) if len(ranks) == 2 else "a"
+
+
+class OrderInLateRequest(Ranking):
+    """Only a late request finds a rank."""
+
+    losses: int = budget("lose", 1)
+    has_asked: bool = var(False)
+
+    def rank(self, name):
+        require(self.has_asked)
+        self.registry.ranks[name] = 1
+
+    def ask(self):
+        return self.registry.pick_ranked()
+
+    @process
+    def pick(self):
+        with suppress(TimeoutError):
+            yield from self.ask()
+        self.has_asked = True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [OrderInMethod, OrderInArgument, OrderInResult, OrderInLateRequest])
+def test_the_order_of_keys_is_followed_through_a_call(model):
+    assert explore(model()).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_the_order_of_a_set_is_audited_in_a_remote_method():
+    class Direct(Ranking):
+        @process
+        def pick(self):
+            yield from self.registry.pick_name()
+
+    class Late(OrderInLateRequest):
+        def ask(self):
+            return self.registry.pick_name()
+
+    for model in (Direct, Late):
+        [warning] = explore(model()).warnings
+        assert f"line {Registry.pick_name.__wrapped__.__code__.co_firstlineno + 3}): the outcome" in warning
+
+
+@pytest.mark.slow
+def test_walks_find_a_late_request_and_its_trace_replays():
+    result = explore(OrderInLateRequest(), walks=200, workers=1)
+    assert result.trace.steps[-1].name == "late_request"
+    assert replay(result.to_json(), OrderInLateRequest()).verdict is Verdict.VIOLATED

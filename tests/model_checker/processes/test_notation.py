@@ -711,3 +711,33 @@ def test_mypy_knows_the_result_of_a_helper(tmp_path, monkeypatch):
     command = [sys.executable, "-m", pytest.importorskip("mypy").__name__, "--strict", "-c", TYPED]
     output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
     assert re.findall(r"^<string>:(\d+): error: .*\[(\S+)\]$", output, re.MULTILINE) == [("12", "assignment")]
+
+
+@pytest.mark.slow
+def test_a_lambda_that_uses_a_changing_local_may_live_until_the_next_pause():
+    class Purge(Model):
+        rows: set[int] = var({1, 2})
+        kept: object = var(None)
+        keeps = False
+
+        def delete(self, where):
+            self.rows = {row for row in self.rows if not where(row)}
+            self.kept = where if self.keeps else None
+
+        @process
+        def purge(self):
+            while self.rows:
+                oldest = min(self.rows)
+                yield
+                self.delete(lambda row: row <= oldest)  # noqa: B023
+
+        @always
+        def oldest_first(self):
+            return self.rows != {1}
+
+    class Keeping(Purge):
+        keeps = True
+
+    assert explore(Purge()).verdict is Verdict.HOLDS
+    with pytest.raises(ModelError, match="this function uses `oldest`"):
+        explore(Keeping())

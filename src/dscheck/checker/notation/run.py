@@ -474,12 +474,16 @@ def represent_stored(orders: KeyOrders | None, place: Place, value: Any) -> Any:
     """Return the value that stands for one of this place, whatever the order of the dicts in it."""
     if orders is None:
         return value
+    if place.within is not None and type(value) is tuple:  # an entry of a dict
+        return (_represent_content(orders, place, value[0]), *value[1:])
+    return _represent_content(orders, place, value)
+
+
+def _represent_content(orders: KeyOrders, place: Place, value: Any) -> Any:
     if type(value) is Packed:
         return value if orders.precision.keeps_order(name_holder(place)) else orders.represent(value)
     if type(value) is Items and value.has_packed:
-        return Items(tuple([represent_stored(orders, place, item) for item in value]))
-    if place.within is not None and type(value) is tuple:  # an entry of a dict
-        return (represent_stored(orders, place, value[0]), *value[1:])
+        return Items(tuple([_represent_content(orders, place, item) for item in value]))
     return value
 
 

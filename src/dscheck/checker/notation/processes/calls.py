@@ -153,8 +153,9 @@ class Request:
     keywords: tuple[tuple[str, Any], ...]
 
     def __repr__(self) -> str:
+        """A service may wrap `_receive` in a helper `receive`, which is the name that its users know."""
         keywords = (f"{name}={format_value(value)}" for name, value in self.keywords)
-        return f"{self.method}({', '.join([*map(format_value, self.arguments), *keywords])})"
+        return f"{self.method.lstrip('_')}({', '.join([*map(format_value, self.arguments), *keywords])})"
 
 
 class LateRequest(Message):
