@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from copy import deepcopy
 from enum import Enum
 from typing import Any, Final, Literal, NamedTuple
@@ -29,6 +28,8 @@ class _Snapshot(NamedTuple):
 
 
 class _Event(NamedTuple):
+    prefix: str
+    """That of the watch."""
     key: str
     value: Any
     """None after a delete."""
@@ -87,7 +88,9 @@ class Store(Node):
     expiring: set[str] = var(set())
     """The keys that have a TTL."""
 
-    _revisions: dict[str, int] = var({})
+    # Tuples and sets are searched faster than dicts, whose order of keys needs an audit.
+    _new_versions: tuple[str, ...] = var(())
+    """Each key, as often as its version has grown; sorted."""
     _revealed: set[str] = var(set())
     """The keys whose current version has been read. Only these need a new one at their next write."""
     _renewed: set[str] = var(set())
@@ -183,7 +186,7 @@ class Store(Node):
             raise ModelError(f"{self}.versions is {self.versions!r}; set it to one of {_PRODUCTS}")
         if key not in self.data and self.versions != "redis":
             return 0
-        return ETag(self.data[key]) if self.versions == "s3" else self._revisions.get(key, 1)
+        return ETag(self.data[key]) if self.versions == "s3" else 1 + self._new_versions.count(key)
 
     def may_expire(self, key: str) -> bool:
         """Return whether this key, which has a TTL, may expire now. By default it always may."""
@@ -197,9 +200,10 @@ class Store(Node):
     @action
     def pass_time(self) -> None:
         """All keys expire that were not renewed since the last such step. This makes expiry fair."""
-        for key in sorted(self.expiring):
-            if key not in self._renewed and self.may_expire(key):
-                self._expire(key)
+        overdue = [key for key in sorted(self.expiring) if key not in self._renewed and self.may_expire(key)]
+        require(overdue or self._renewed)
+        for key in overdue:
+            self._expire(key)
         self._renewed.clear()
 
     @action
@@ -229,9 +233,9 @@ class Store(Node):
         self._check_key(key)
         if version is None:
             raise ModelError(f"{self}: if_version=None for {key!r}; pass a version, or write if_absent=True")
-        if value is not _Condition.ANY and value != self.data.get(key):
+        if not isinstance(value, _Condition) and value != self.data.get(key):
             return False
-        return version is _Condition.ANY or bool(version == self.version(key))
+        return isinstance(version, _Condition) or bool(version == self.version(key))
 
     def _choose_replica(self, consistent: bool) -> dict[str, Any]:
         snapshot = choose((None, *self._history)) if self.stale_reads and not consistent else None
@@ -246,7 +250,7 @@ class Store(Node):
     def _advance_version(self, key: str) -> None:
         if key in self._revealed:
             self._revealed.remove(key)
-            self._revisions[key] = self._revisions.get(key, 1) + 1
+            self._new_versions = tuple(sorted((*self._new_versions, key)))
 
     def _record_history(self) -> None:
         """Each state is kept once, so that endless writes of a few values have finitely many histories."""
@@ -323,14 +327,20 @@ class Informer(Node):
 
     store: Store
     """The store that it watches."""
-    cache: dict[str, Any] = volatile({})
-    """The value of each key, as far as the watches have reported it."""
 
     _prefixes: tuple[str, ...] = ()
-    _cached_versions: dict[str, Any] = volatile({})
-    _pending: dict[str, tuple[_Event, ...]] = volatile({})
-    """For each prefix that has been listed, the events that are on their way."""
+    _listed: set[str] = volatile(set())
+    """The prefixes whose watch has started."""
+    _pending: tuple[_Event, ...] = volatile(())
+    """The events that are on their way, sorted by prefix and then by age."""
+    _cached: tuple[_Event, ...] = volatile(())
+    """The last event of each key in the cache, sorted."""
     _queue: set[str] = volatile(set())
+
+    @property
+    def cache(self) -> dict[str, Any]:
+        """The value of each key, as far as the watches have reported it."""
+        return {event.key: event.value for event in self._cached}
 
     def watch(self, store: Store, *prefixes: str) -> None:
         """In `setup`, start one watch for each prefix, or else one for all keys."""
@@ -351,7 +361,7 @@ class Informer(Node):
     def get_cached_versioned(self, key: str) -> Steps[tuple[Any, Any]]:
         """Return the value in the cache and its version, or None and 0."""
         value = yield from self.get_cached(key)
-        return value, self._cached_versions.get(key, 0)
+        return value, next((event.version for event in self._cached if event.key == key), 0)
 
     def list_cached(self, prefix: str) -> Steps[Pairs]:
         """Return the cached pairs of key and value whose key has this prefix, sorted by key."""
@@ -375,28 +385,25 @@ class Informer(Node):
     @action
     def start_watch(self) -> None:
         """A watch lists its keys for the first time since the node has started."""
-        self._list(choose([prefix for prefix in self._prefixes if prefix not in self._pending]))
+        self._list(choose([prefix for prefix in self._prefixes if prefix not in self._listed]))
 
     @action
     def receive_event(self) -> None:
         """The oldest event of one watch reaches the cache."""
-        prefix = self._choose_lagging_watch()
-        event = self._pending[prefix][0]
-        self._pending[prefix] = self._pending[prefix][1:]
-        self._apply([event])
+        prefixes = [event.prefix for event in self._pending]
+        index = prefixes.index(choose(sorted(set(prefixes))))
+        self._apply(self._pending[index])
+        self._pending = self._pending[:index] + self._pending[index + 1 :]
 
     @action(fair=False)
     def relist(self) -> None:
-        """A watch breaks, as with "410 Gone", and lists again."""
-        self._list(self._choose_lagging_watch())
-
-    def _choose_lagging_watch(self) -> str:
-        return choose([prefix for prefix in self._prefixes if self._pending.get(prefix)])
+        """A watch that lags breaks, as with "410 Gone", and lists again."""
+        self._list(choose(sorted({event.prefix for event in self._pending})))
 
     def _has_synced(self) -> bool:
         if not self._prefixes:
             raise ModelError(f'{self} watches nothing; in setup, call its watch(store, "prefix/")')
-        return len(self._pending) == len(self._prefixes)
+        return len(self._listed) == len(self._prefixes)
 
     def _wait_for_cache(self, key: str) -> Steps[None]:
         yield
@@ -407,25 +414,30 @@ class Informer(Node):
 
     def _list(self, prefix: str) -> None:
         require(self.store.up)
-        keys = sorted({*self.cache, *self.store.data})
-        self._apply(self._make_event(key) for key in keys if key.startswith(prefix))
-        self._pending[prefix] = ()
+        for key in sorted({*self.cache, *self.store.data}):
+            if key.startswith(prefix):
+                self._apply(self._make_event(prefix, key))
+        self._listed.add(prefix)
+        self._pending = tuple(event for event in self._pending if event.prefix != prefix)
 
-    def _make_event(self, key: str) -> _Event:
-        return _Event(key, self.store.data.get(key), self.store._reveal_version(key))
+    def _make_event(self, prefix: str, key: str) -> _Event:
+        return _Event(prefix, key, self.store.data.get(key), self.store._reveal_version(key))
 
     def _notify(self, key: str) -> None:
         for prefix in self._prefixes:
-            if key.startswith(prefix) and prefix in self._pending:
-                self._pending[prefix] += (self._make_event(key),)
+            if key.startswith(prefix) and prefix in self._listed:
+                events = (*self._pending, self._make_event(prefix, key))
+                self._pending = tuple(sorted(events, key=lambda event: event.prefix))
 
-    def _apply(self, events: Iterable[_Event]) -> None:
-        for key, value, version in events:
-            if value is None:
-                del self.cache[key], self._cached_versions[key]
-            else:
-                self.cache[key], self._cached_versions[key] = value, version
-            self._queue.add(key)
+    def _apply(self, event: _Event) -> None:
+        cached = [other for other in self._cached if other.key != event.key]
+        if event.value is None:
+            print(f"the cache drops {event.key!r}")
+        else:
+            print(f"the cache gets {event.key!r}: {event.value!r}")
+            cached.append(event)
+        self._cached = tuple(sorted(cached))
+        self._queue.add(event.key)
 
 
 def _select(data: dict[str, Any], prefix: str) -> Pairs:
