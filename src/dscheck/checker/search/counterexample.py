@@ -131,6 +131,8 @@ def _minimize_nodes(candidate: Candidate, states_left: int) -> Candidate:
 def _minimize_messages(candidate: Candidate) -> Candidate:
     """Return a counterexample with the same actions that sends fewer messages, if one is found."""
     system, path, _ = candidate
+    if not _count_sent(system, path):
+        return candidate
     involved = _list_involved_nodes(system, path)
     taken = {system.instances[tree].label() for tree, _, _ in path[1:]}
 

@@ -22,7 +22,7 @@ from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.processes.calls import NO_FAULT, CallRecord, Reply, Request, recorded_calls
-from dscheck.checker.notation.processes.positions import Stack, is_shown
+from dscheck.checker.notation.processes.positions import Call, Stack, is_shown
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
@@ -68,29 +68,38 @@ def trace_step(
             instance.perform(run)
         finally:
             sys.settrace(previous)
-    repeated = _list_repeated_lines(system, processes, states)
+    before, after = _list_moved_stacks(system, processes, states)
+    # An earlier step has shown the line of a helper that goes on, and that of a remote call which returns.
+    in_remote_call = [stack for stack in before if stack.is_in_remote_call]
+    repeated = (_list_callers(before) & _list_callers(after)) | _list_callers(in_remote_call)
     lines = [line for line in tracer.lines if line not in repeated]
-    if tracer.calls and not lines:  # that of the call
-        lines = list(tracer.lines)[-1:]
+    if any(call.fault is not None for call in tracer.calls):
+        answered = {stack.running.task for stack in after if not stack.request}
+        callers = (stack for stack in before if stack.request and stack.running.task in answered)
+        lines = [_locate(call) for stack in callers for call in stack.shown_calls[-1:]]
     statements = (_describe_statement(line, processes[0].function.__code__.co_filename) for line in lines)
     return Execution(tuple(dict.fromkeys(filter(None, statements))), tuple(map(_describe_call, tracer.calls)))
 
 
-def _list_repeated_lines(system: System, processes: Sequence[Process], states: Sequence[State]) -> set[Line]:
-    """Return the lines that an earlier step has shown: of a helper that goes on, or of a remote call."""
-    lines: set[Line] = set()
+def _list_moved_stacks(
+    system: System, processes: Sequence[Process], states: Sequence[State]
+) -> tuple[list[Stack], list[Stack]]:
+    """Return the tasks of the instance that has taken the step, before and after it."""
+    before, after = [], []
     for place, process in system.model.layout.processes.places.items():
         old, new = (system.view(state).value(place) for state in states)
         if process in processes and old != new:
-            before, after = unpack(old).list_stacks(), unpack(new).list_stacks()
-            lines |= _list_callers(before) & _list_callers(after)
-            lines |= _list_callers(stack for stack in before if stack.is_in_remote_call)
-    return lines
+            before += unpack(old).list_stacks()
+            after += unpack(new).list_stacks()
+    return before, after
 
 
 def _list_callers(stacks: Iterable[Stack]) -> set[Line]:
-    calls = (call for stack in stacks for call in stack.shown_calls if call.site.helper)
-    return {(call.function.__code__.co_filename, call.site.pause_line) for call in calls}
+    return {_locate(call) for stack in stacks for call in stack.shown_calls if call.site.helper}
+
+
+def _locate(call: Call) -> Line:
+    return call.function.__code__.co_filename, call.site.pause_line
 
 
 class _Tracer:
