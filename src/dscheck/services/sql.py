@@ -1,0 +1,489 @@
+"""SQL tables with transactions, as PostgreSQL and MariaDB implement them.
+
+This file has the calls and the connections. The rules are in `sql_postgres.py` and `sql_innodb.py`, and what
+they share is in `sql_engine.py`.
+
+A client puts its statement into the buffer of its connection, and the server replaces it by the reply. The
+remote call only makes the server read that buffer. So a late call is harmless to a later connection with the
+same number, and connections need no counter.
+"""
+
+from __future__ import annotations
+
+from asyncio import CancelledError
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from types import CellType, FunctionType
+from typing import Any, Final, Literal, NamedTuple, Self
+
+from dscheck import ModelError, Node, Steps, action, caller, choose, remote, require, var, volatile
+from dscheck.services.sql_engine import (
+    Columns,
+    Condition,
+    Connection,
+    ConnectionLost,
+    Deadlock,
+    Engine,
+    LockNotAvailable,
+    Reply,
+    Row,
+    SerializationFailure,
+    SqlError,
+    Statement,
+    Table,
+    TransactionAborted,
+    UniqueViolation,
+    format_connection,
+    freeze_columns,
+)
+from dscheck.services.sql_innodb import InnoDbEngine
+from dscheck.services.sql_postgres import PostgresEngine
+
+__all__ = [
+    "ConnectionLost",
+    "Deadlock",
+    "LockNotAvailable",
+    "MariaDB",
+    "Postgres",
+    "Row",
+    "SerializationFailure",
+    "Sql",
+    "SqlError",
+    "Transaction",
+    "TransactionAborted",
+    "UniqueViolation",
+]
+
+Where = Callable[[Row], object] | None
+Changes = Mapping[str, Any] | Callable[[Row], Mapping[str, Any]]
+_LEVELS: Final = ("read uncommitted", "read committed", "repeatable read", "serializable")
+_MAX_ABANDONED: Final = 2
+"""A client that has abandoned this many connections waits for the server to close one."""
+
+
+class _Socket(NamedTuple):
+    """The server's end of a connection."""
+
+    connection: Connection
+    buffer: Statement | Reply | None = None
+
+
+class _Statements:
+    """The statements of a transaction, and of a database in autocommit mode."""
+
+    def _submit(self, statement: Statement) -> Any:
+        raise NotImplementedError
+
+    def select(
+        self,
+        table: str,
+        /,
+        where: Where = None,
+        *,
+        limit: int | None = None,
+        for_update: bool = False,
+        for_share: bool = False,
+        skip_locked: bool = False,
+        nowait: bool = False,
+        **equal: Any,
+    ) -> Steps[list[Row]]:
+        """Return the rows that have these values and satisfy `where`, ordered by id."""
+        if (for_update and for_share) or (skip_locked and nowait):
+            raise ModelError(
+                f"select from {table!r}: give for_update or for_share, and skip_locked or nowait"
+            )
+        if (skip_locked or nowait) and not (for_update or for_share):
+            raise ModelError(
+                f"select from {table!r}: skip_locked and nowait need for_update=True or for_share=True"
+            )
+        statement = Statement("SELECT", table, _make_condition(where, equal), limit=limit)
+        if for_update or for_share:
+            statement = replace(statement, lock="UPDATE" if for_update else "SHARE")
+        if skip_locked or nowait:
+            statement = replace(statement, if_locked="NOWAIT" if nowait else "SKIP LOCKED")
+        return self._submit(statement)
+
+    def insert(
+        self, table: str, /, *, on_conflict: Literal["ignore"] | Changes | None = None, **values: Any
+    ) -> Steps[Row | None]:
+        """Insert a row, and return it. Without an `id`, it gets the next of 1, 2, 3, ...
+
+        If another row has its id or a unique key, this raises UniqueViolation. With `on_conflict="ignore"`,
+        it returns None instead. With changes as for `update`, it updates that row, and returns it.
+        """
+        statement = Statement("INSERT", table, values=freeze_columns(values))
+        if on_conflict == "ignore":
+            statement = replace(statement, ignores_duplicates=True)
+        elif on_conflict is not None:
+            statement = replace(statement, changes=_freeze_changes(on_conflict))
+        return self._submit(statement)
+
+    def update(self, table: str, changes: Changes, /, where: Where = None, **equal: Any) -> Steps[int]:
+        """Change the matching rows, and return their number, with those that had the new values already.
+
+        `changes` is a dict of columns, or a function that computes it from the row.
+        """
+        condition = _make_condition(where, equal)
+        return self._submit(
+            Statement("UPDATE", table, condition, changes=_freeze_changes(changes), lock="UPDATE")
+        )
+
+    def delete(self, table: str, /, where: Where = None, **equal: Any) -> Steps[int]:
+        """Delete the matching rows, and return their number."""
+        return self._submit(Statement("DELETE", table, _make_condition(where, equal), lock="UPDATE"))
+
+
+class Sql(_Statements, Node):
+    """An SQL database. Use one of its subclasses, `Postgres` or `MariaDB`, which have the isolation levels.
+
+    Example::
+
+        [self.db] = self.make(Postgres, 1, "db")        # in setup
+        self.db.create_table("jobs", unique=["name"])
+        self.db.insert("jobs", name="a", state="new", tries=0)
+
+        async with self.db.transaction() as tx:         # in a process
+            for job in await tx.select("jobs", state="new", limit=1, for_update=True, skip_locked=True):
+                await tx.update("jobs", lambda row: {"state": "taken", "tries": row.tries + 1}, id=job.id)
+        await self.db.delete("jobs", where=lambda row: row.tries > 2)
+
+    The statements are `select`, `insert`, `update` and `delete`. On the database itself, each is its own
+    transaction; outside a process it needs no `await`. Properties read the committed rows with `rows`.
+
+    **Rows.** Each has the primary key `id`. Generated ids are not rolled back, so they have holes and may
+    commit out of order; in an endless loop, they need a bound. Values must be immutable. None is NULL in a
+    unique key, and `name=None` selects as `IS NULL` does.
+
+    **Locks.** Writes and locking selects hold their locks until the transaction ends. A statement is atomic
+    until it waits for a lock, and goes on in the step that releases it. The search tries each order of the
+    waiters, and each transaction in a cycle of waits as the victim, which gets `Deadlock`.
+
+    **Faults.** If a call times out or is cancelled, or the client crashes, its connection is abandoned. The
+    transaction keeps its locks until the step `disconnect` rolls it back. Until then its last statement may
+    still run, also if that is the commit. A crash of the server rolls back all transactions, and keeps what
+    was committed. Their calls then raise `ConnectionLost`, so a model with a budget for crashes must catch
+    that. All errors of the server are `SqlError`s.
+
+    **Left out:** joins, aggregates and other orders (compute them from the rows), foreign keys, savepoints,
+    advisory and table locks, lock timeouts, changes of an id or of the schema, replicas, races within
+    statements that do not wait, and the jump of generated ids after a crash.
+    """
+
+    isolation: str
+    """The default level, which is also that of single statements."""
+    # A dict variable would make a strict search repeat all steps, to test the order of its keys.
+    _tables: tuple[Table, ...] = var(())
+    _sessions: tuple[tuple[Any, ...], ...] = volatile(())
+    _sockets: tuple[_Socket, ...] = volatile(())
+    _connections: set[Connection] = var(set())
+    """Those that clients have opened. This and the next two are their knowledge, which survives the server."""
+    _abandoned: set[Connection] = var(set())
+    _timed_out: set[Connection] = var(set())
+
+    def create_table(self, name: str, *, unique: Iterable[str | tuple[str, ...]] = ()) -> None:
+        """In `setup`, create an empty table. Each unique key is a column, or a tuple of columns."""
+        if any(table.name == name for table in self._tables):
+            raise ModelError(f"{self} has a table {name!r} already; create it once, in setup")
+        if isinstance(unique, str):
+            raise ModelError(f"create_table({name!r}): unique must be a list; write unique=[{unique!r}]")
+        keys = tuple((key,) if isinstance(key, str) else tuple(key) for key in unique)
+        self._tables += (Table(name, keys),)
+
+    def rows(self, table: str, /, where: Where = None, **equal: Any) -> list[Row]:
+        """Return the committed rows that match, ordered by id. This is for properties, and takes no step."""
+        return list(filter(_make_condition(where, equal).matches, self._get_table(table).rows))
+
+    def transaction(self, isolation: str | None = None) -> Transaction:
+        """Begin a transaction at a level such as "repeatable read". This takes no step, and no `await`."""
+        return Transaction(self, self._get_level(isolation))
+
+    def _get_level(self, isolation: str | None) -> str:
+        if not hasattr(self, "isolation"):
+            raise ModelError(f"{self} is an Sql, which has no rules of its own; make a Postgres or a MariaDB")
+        level = isolation or self.isolation
+        if level not in _LEVELS:
+            raise ModelError(
+                f"{self} has no isolation level {level!r}; give one of {', '.join(map(repr, _LEVELS))}"
+            )
+        return level
+
+    def _get_table(self, name: str) -> Table:
+        for table in self._tables:
+            if table.name == name:
+                return table
+        raise ModelError(f"{self} has no table {name!r}; call create_table({name!r}) in setup")
+
+    def _find_socket(self, connection: Connection) -> _Socket | None:
+        return next((socket for socket in self._sockets if socket.connection == connection), None)
+
+    def _fill_buffer(self, connection: Connection, buffer: Statement | Reply | None) -> None:
+        others = [socket for socket in self._sockets if socket.connection != connection]
+        sockets = [*others, _Socket(connection, buffer)]
+        self._sockets = tuple(sorted(sockets, key=lambda socket: repr(socket.connection)))
+
+    # -- the client's side
+
+    def _submit(self, statement: Statement) -> Any:
+        statement = replace(statement, isolation=self._get_level(None), is_autocommit=True)
+        probe = self._probe()
+        if probe is not None:
+            probe.close()
+            return self._call_once(statement)
+        engine = self._load()
+        self._get_table(statement.table)
+        engine.execute(statement)
+        require(engine.replies)
+        self._store(engine)
+        return _unpack(engine.replies[0][1])
+
+    @remote
+    def _probe(self) -> None:
+        """Its call is a generator in a process, and None elsewhere."""
+
+    def _call_once(self, statement: Statement) -> Steps[Any]:
+        connection = self._connect()
+        reply = yield from self._call(replace(statement, connection=connection))
+        self._close(connection)
+        return _unpack(reply)
+
+    def _connect(self) -> Connection:
+        connection, abandoned = Connection(caller(), 0), 0
+        while connection in self._connections:
+            if connection in self._abandoned:
+                abandoned += 1
+            connection = connection._replace(number=connection.number + 1)
+        require(abandoned < _MAX_ABANDONED)
+        self._connections.add(connection)
+        self._fill_buffer(connection, None)
+        return connection
+
+    def _call(self, statement: Statement) -> Steps[Reply]:
+        connection = statement.connection
+        if self._find_socket(connection):
+            self._fill_buffer(connection, statement)
+            try:
+                yield from self.execute(statement)
+            except (TimeoutError, CancelledError) as error:
+                self._abandoned.add(connection)
+                if isinstance(error, TimeoutError):
+                    self._timed_out.add(connection)
+                raise
+        socket = self._find_socket(connection)
+        if socket is None:
+            return Reply(None, ConnectionLost, f"{self} has crashed")
+        require(socket.buffer)  # the statement may wait for a lock
+        assert isinstance(socket.buffer, Reply)
+        self._fill_buffer(connection, None)
+        return socket.buffer
+
+    def _close(self, connection: Connection) -> None:
+        self._connections.remove(connection)
+        self._sockets = tuple(socket for socket in self._sockets if socket.connection != connection)
+
+    # -- the server's side
+
+    @remote
+    def execute(self, statement: Statement) -> object:
+        """Run the statement in a connection's buffer. The result is only for traces."""
+        self._read_buffer(statement.connection)
+        socket = self._find_socket(statement.connection)
+        if socket is None:
+            return Reply(error=ConnectionLost)
+        return socket.buffer or "waits for a lock"
+
+    @action
+    def disconnect(self) -> None:
+        """The server notices that a client has gone, and rolls its transaction back."""
+        connection = self._choose_abandoned()
+        print(f"closes the connection of {format_connection(connection)}")
+        self._close(connection)
+        self._abandoned.discard(connection)
+        self._timed_out.discard(connection)
+        engine = self._load()
+        engine.disconnect(connection)
+        self._store(engine)
+
+    @action(fair=False)
+    def run_abandoned_statement(self) -> None:
+        """A statement arrives after its client has crashed, or has cancelled the call."""
+        connection = self._choose_abandoned()
+        require(connection not in self._timed_out)  # the fault has decided whether it arrives
+        socket = self._find_socket(connection)
+        statement = socket and socket.buffer
+        require(isinstance(statement, Statement))
+        print(f"runs {statement} of {format_connection(connection)}")
+        self._read_buffer(connection)
+
+    def _choose_abandoned(self) -> Connection:
+        connection = choose(self._connections)
+        assert connection.client
+        require(connection in self._abandoned or connection.client.has_crashed)
+        return connection
+
+    def _read_buffer(self, connection: Connection) -> None:
+        socket = self._find_socket(connection)
+        if socket and isinstance(statement := socket.buffer, Statement):
+            if statement.table:
+                self._get_table(statement.table)
+            self._fill_buffer(connection, None)
+            engine = self._load()
+            engine.execute(statement)
+            self._store(engine, connection)
+
+    def _load(self) -> Engine:
+        raise NotImplementedError
+
+    def _store(self, engine: Engine, current: Connection | None = None) -> None:
+        self._tables, self._sessions = engine.freeze()
+        for statement, reply in engine.replies:
+            connection = statement.connection
+            if connection.client:
+                self._fill_buffer(connection, reply)
+                if connection != current:
+                    print(f"ends the wait of {format_connection(connection)}: {statement} -> {reply}")
+
+
+class Transaction(_Statements):
+    """The result of `Sql.transaction`, with the same statements as the database.
+
+    `async with` commits it, or rolls it back on an exception. A generator calls these methods itself::
+
+        tx = self.db.transaction()
+        yield from tx.insert("jobs", name="a")
+        yield from tx.commit()
+    """
+
+    def __init__(self, db: Sql, isolation: str) -> None:
+        self._db, self._isolation = db, isolation
+        self._connection: Connection | None = None
+        self._state: Literal["idle", "busy", "lost", "ended"] = "idle"
+
+    def commit(self) -> Steps[None]:
+        """Commit. After an error other than SerializationFailure, the client cannot know whether it has."""
+        yield from self._submit(Statement("COMMIT"))
+
+    def rollback(self) -> Steps[None]:
+        """Roll back, unless the transaction has ended. This raises no error."""
+        if self._state == "idle":
+            with suppress(TimeoutError, ConnectionLost):
+                yield from self._submit(Statement("ROLLBACK"))
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, error_class: object, *_: object) -> None:
+        if error_class is not None:
+            await self.rollback()  # type: ignore[misc]
+        elif self._state != "ended":
+            await self.commit()  # type: ignore[misc]
+
+    def _submit(self, statement: Statement) -> Steps[Any]:
+        if self._state == "lost":
+            raise ConnectionLost(f"{statement}: an earlier call has lost the connection")
+        if self._state == "ended":
+            raise ModelError(f"{statement}: the transaction has ended; begin another with transaction()")
+        if self._state == "busy":
+            raise ModelError(f"{statement}: the transaction is running a statement; await one at a time")
+        self._connection = connection = self._connection or self._db._connect()
+        self._state = "busy"
+        is_last = statement.verb in ("COMMIT", "ROLLBACK")
+        try:
+            reply = yield from self._db._call(
+                replace(statement, connection=connection, isolation=self._isolation)
+            )
+        except (TimeoutError, CancelledError):
+            self._state = "lost"
+            raise
+        if reply.error == ConnectionLost or is_last:
+            self._db._close(connection)
+            self._state = "lost" if reply.error == ConnectionLost else "ended"
+        else:
+            self._state = "idle"
+        return _unpack(reply)
+
+
+class Postgres(Sql):
+    """PostgreSQL. See `Sql` for the statements and the faults.
+
+    * `"read committed"`, the default: each statement finds its rows in a new snapshot. If it has to wait for
+      one, it checks its condition again on the latest version, but does not look for new rows.
+      `"read uncommitted"` is the same.
+    * `"repeatable read"`: the first statement takes the snapshot. To change or lock a row that another
+      transaction has changed since raises `SerializationFailure`. Write skew is possible.
+    * `"serializable"`: the same, and serializable transactions that fit no serial order do not all commit.
+      False positives depend on the plan. So the search also tries a `SerializationFailure` in any transaction
+      that writes, and has read a table to which a concurrent serializable one has committed. If that one
+      could have failed so, it also tries one in a reader.
+
+    Any error aborts the transaction, and releases its locks. Further statements raise `TransactionAborted`,
+    and a commit rolls back without an error.
+
+    An insert waits for a transaction that is writing a row with its key. The conflict target of an insert
+    that updates is the `id` if it has one, and else the first unique key. An update or delete locks its rows
+    in any order. An explicit id does not advance the generated ones.
+    """
+
+    isolation = "read committed"
+
+    def _load(self) -> Engine:
+        return PostgresEngine(self._tables, self._sessions)
+
+
+class MariaDB(Sql):
+    """MariaDB with InnoDB. See `Sql` for the statements and the faults.
+
+    Updates, deletes and locking selects read the latest committed rows at every level, in the order of ids.
+
+    * `"read uncommitted"`: a plain select sees the writes of open transactions.
+    * `"read committed"`: it sees the latest committed rows.
+    * `"repeatable read"`, the default: it sees the snapshot of the first plain select, and the transaction's
+      own changes. So updates can be lost, and a delete can remove rows that no select has shown. The other
+      statements also lock gaps: no transaction can add a row that matches their condition.
+    * `"serializable"`: the same, but each select in a transaction locks as with `for_share=True`.
+
+    A statement that gives the id or a unique key of an existing row locks only that row. Other locks depend
+    on the indexes and the plan, so the search tries both to wait and to go on: at a locked row that does not
+    match a scan, at an insert into a table with gap locks, and behind another waiter. Each such wait may end
+    in a deadlock, or make `skip_locked` skip the row.
+
+    `Deadlock` rolls the transaction back, and its next statement begins a new one, as with autocommit off.
+    `UniqueViolation` and `LockNotAvailable` undo only their statement, and a duplicate stays locked. An
+    explicit id advances the generated ones.
+
+    **Left out:** the order and the deadlocks of scans of secondary indexes.
+    """
+
+    isolation = "repeatable read"
+
+    def _load(self) -> Engine:
+        return InnoDbEngine(self._tables, self._sessions)
+
+
+def _make_condition(where: Where, equal: Mapping[str, Any]) -> Condition:
+    if where is not None and not callable(where):
+        raise ModelError(f"where must be a function of the row, not {where!r}; or give columns, as in id=1")
+    return Condition(freeze_columns(equal), _bind(where))
+
+
+def _freeze_changes(changes: Any) -> Columns | Callable[[Row], Mapping[str, Any]]:
+    if callable(changes):
+        return _bind(changes)
+    if not isinstance(changes, Mapping):
+        raise ModelError(f"the changes of a row are a dict or a function that returns one, not {changes!r}")
+    return freeze_columns(changes)
+
+
+def _bind(function: Any) -> Any:
+    """Return a copy of a function with the current values of its variables, as a sent statement has."""
+    if not isinstance(function, FunctionType) or not function.__closure__:
+        return function
+    values = [cell.cell_contents for cell in function.__closure__]
+    cells = tuple(CellType(one.copy() if isinstance(one, list | set | dict) else one) for one in values)
+    return FunctionType(function.__code__, function.__globals__, None, function.__defaults__, cells)
+
+
+def _unpack(reply: Reply) -> Any:
+    if reply.error:
+        raise reply.error(reply.message)
+    return list(reply.result) if isinstance(reply.result, tuple) else reply.result

@@ -1,0 +1,434 @@
+"""What the models of PostgreSQL and InnoDB share: rows, statements, sessions, waits and deadlocks.
+
+An `Engine` lives for one step of the server. A statement runs until it ends or needs a lock. It then raises
+`Blocked`, and runs again when the holders have ended, from the row at which it has stopped.
+
+There are no version numbers, which would make equal states differ. A snapshot is instead the old content of
+the rows that others have committed since.
+"""
+
+# ruff: noqa: N818 - the errors have the names that drivers give them
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Literal, NamedTuple, TypeVar
+
+from dscheck import Caller, ModelError, choose
+
+T = TypeVar("T")
+Columns = tuple[tuple[str, Any], ...]
+
+
+class SqlError(Exception):
+    """An error of a statement or of a commit."""
+
+
+class UniqueViolation(SqlError):
+    """Another row has this primary key or unique key."""
+
+
+class SerializationFailure(SqlError):
+    """A concurrent transaction conflicts with this one, which was rolled back. Run it again."""
+
+
+class Deadlock(SqlError):
+    """The transaction was rolled back to break a cycle of waits. Run it again."""
+
+
+class LockNotAvailable(SqlError):
+    """A select with `nowait=True` would have had to wait."""
+
+
+class TransactionAborted(SqlError):
+    """An earlier statement has failed, so PostgreSQL ignores all others until the transaction ends."""
+
+
+class ConnectionLost(SqlError, ConnectionError):
+    """The server has crashed, or an earlier call has timed out. A commit may or may not have taken effect."""
+
+
+@dataclass(frozen=True)
+class Row:
+    """An immutable row. Read a column as `row.name` or `row["name"]`, and all as `dict(row)`."""
+
+    _columns: Columns
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return self[name]
+
+    def __getitem__(self, name: str) -> Any:
+        for column, value in self._columns:
+            if column == name:
+                return value
+        raise ModelError(f"{self} has no column {name!r}; give each column in the insert, if only as None")
+
+    def __iter__(self) -> Any:
+        return iter(self._columns)
+
+    def __repr__(self) -> str:
+        return f"Row({', '.join(f'{name}={value!r}' for name, value in self._columns)})"
+
+
+def freeze_columns(values: Mapping[str, Any]) -> Columns:
+    """Return the id first, and then the other columns by name."""
+    for name, value in values.items():
+        try:
+            hash(value)
+        except TypeError:
+            raise ModelError(f"the column {name!r} cannot hold {value!r}; use a tuple or frozenset") from None
+    names = ["id"] if "id" in values else []
+    names += [name for name in sorted(values) if name != "id"]
+    return tuple((name, values[name]) for name in names)
+
+
+class Key(NamedTuple):
+    """An entry of a unique index. That of the primary key also names its row."""
+
+    table: str
+    names: tuple[str, ...]
+    values: tuple[Any, ...]
+
+    @property
+    def is_primary(self) -> bool:
+        return self.names == ("id",)
+
+
+def get_key(table: str, row: Row) -> Key:
+    return Key(table, ("id",), (row.id,))
+
+
+Versions = dict[Key, Row | None]
+"""Rows by their primary keys. None is a row that does not exist."""
+
+
+class Lock(NamedTuple):
+    key: Key
+    mode: str
+
+
+class Condition(NamedTuple):
+    """A WHERE clause."""
+
+    equal: Columns = ()
+    where: Callable[[Row], object] | None = None
+
+    def matches(self, row: Row | None) -> bool:
+        if row is None or any(row[name] != value for name, value in self.equal):
+            return False
+        return self.where is None or bool(self.where(row))
+
+
+class Connection(NamedTuple):
+    client: Caller | None
+    number: int
+
+
+@dataclass(frozen=True)
+class Statement:
+    verb: Literal["SELECT", "INSERT", "UPDATE", "DELETE", "COMMIT", "ROLLBACK"]
+    table: str = ""
+    condition: Condition = Condition()
+    values: Columns = ()
+    """Those of an INSERT."""
+    changes: Columns | Callable[[Row], Mapping[str, Any]] | None = None
+    """Those of an UPDATE, or of an INSERT that finds a duplicate."""
+    ignores_duplicates: bool = False
+    lock: Literal["UPDATE", "SHARE"] | None = None
+    if_locked: Literal["SKIP LOCKED", "NOWAIT"] | None = None
+    limit: int | None = None
+    connection: Connection = Connection(None, 0)
+    isolation: str = ""
+    is_autocommit: bool = False
+
+    def __repr__(self) -> str:
+        words = [self.verb, self.table, ", ".join(_format_columns(self.values))]
+        if self.ignores_duplicates:
+            words.append("ON CONFLICT DO NOTHING")
+        if self.changes is not None:
+            words.append("SET" if self.verb == "UPDATE" else "ON CONFLICT SET")
+            words.append("..." if callable(self.changes) else ", ".join(_format_columns(self.changes)))
+        terms = _format_columns(self.condition.equal)
+        if self.condition.where:
+            terms.append("...")
+        if terms:
+            words.append(f"WHERE {' AND '.join(terms)}")
+        if self.limit is not None:
+            words.append(f"LIMIT {self.limit}")
+        if self.verb == "SELECT" and self.lock:
+            words += ["FOR", self.lock, self.if_locked or ""]
+        return " ".join(word for word in words if word)
+
+
+def _format_columns(columns: Columns) -> list[str]:
+    return [f"{name}={value!r}" for name, value in columns]
+
+
+@dataclass(frozen=True)
+class Reply:
+    result: Any = None
+    error: type[SqlError] | None = None
+    message: str = ""
+
+    def __repr__(self) -> str:
+        if self.error:
+            return self.error.__name__
+        return repr(list(self.result) if isinstance(self.result, tuple) else self.result)
+
+
+@dataclass
+class Session:
+    """An open transaction. A product adds fields, which must be immutable."""
+
+    connection: Connection
+    isolation: str
+    writes: Versions = field(default_factory=dict)
+    """Those of its finished statements."""
+    snapshot: Versions | None = None
+    """What the rows were that others have committed since the snapshot. None without a snapshot."""
+    locks: frozenset[Lock] = frozenset()
+
+    statement: Statement | None = None
+    """The one that runs or waits, to which the next fields belong."""
+    new_writes: Versions = field(default_factory=dict)
+    found: tuple[Row, ...] = ()
+    waits_for: frozenset[Connection] = frozenset()
+
+    def freeze(self) -> tuple[Any, ...]:
+        """Return the fields as an immutable value that does not depend on the order of the writes."""
+        return tuple(
+            _Frozen(tuple(sorted(value.items()))) if isinstance(value, dict) else value
+            for value in (getattr(self, name) for name in self.__dataclass_fields__)
+        )
+
+
+class _Frozen(NamedTuple):
+    versions: tuple[tuple[Key, Row | None], ...]
+
+
+class Blocked(Exception):
+    """The statement must wait until these sessions have ended."""
+
+    def __init__(self, holders: Iterable[Session]) -> None:
+        self.holders = frozenset(holder.connection for holder in holders)
+
+
+class Table(NamedTuple):
+    name: str
+    unique: tuple[tuple[str, ...], ...]
+    rows: tuple[Row, ...] = ()
+    last_id: int = 0
+    deleted: frozenset[Key] = frozenset()
+    """For InnoDB: the deleted index entries, which can be locked until they are purged."""
+
+
+class Engine(ABC):
+    session_class: type[Session]
+
+    def __init__(self, tables: Sequence[Table], sessions: Iterable[tuple[Any, ...]]) -> None:
+        self.tables = {table.name: table for table in tables}
+        self.committed: Versions = {get_key(table.name, row): row for table in tables for row in table.rows}
+        self.sessions: list[Any] = [
+            self.session_class(*(dict(one.versions) if isinstance(one, _Frozen) else one for one in fields))
+            for fields in sessions
+        ]
+        self.replies: list[tuple[Statement, Reply]] = []
+        """The statements that have ended in this step."""
+
+    def freeze(self) -> tuple[tuple[Table, ...], tuple[tuple[Any, ...], ...]]:
+        """Return the arguments for the engine of the next step."""
+        tables = (
+            table._replace(rows=tuple(list_rows(self.committed, name))) for name, table in self.tables.items()
+        )
+        return tuple(tables), tuple(session.freeze() for session in self.sessions)
+
+    def choose(self, options: Sequence[T]) -> T:
+        """Decide something in which the product is free."""
+        return options[0] if len(options) == 1 else choose(options)
+
+    # -- what a product defines
+
+    @abstractmethod
+    def start(self, session: Any, statement: Statement) -> None:
+        """Prepare a statement, once."""
+
+    @abstractmethod
+    def scan(self, session: Any, statement: Statement) -> None:
+        """Run or resume a SELECT, UPDATE or DELETE, which adds its rows to `session.found`."""
+
+    @abstractmethod
+    def insert(self, session: Any, statement: Statement) -> Row | None:
+        """Run or resume an INSERT."""
+
+    @abstractmethod
+    def fail(self, session: Any, error: SqlError) -> None:
+        """Undo what an error undoes inside a transaction."""
+
+    # -- statements
+
+    def execute(self, statement: Statement) -> None:
+        """Run a statement until it ends or waits, and then those that it has unblocked."""
+        session = self.find_session(statement.connection)
+        if session is None:
+            session = self.session_class(statement.connection, statement.isolation)
+            self.sessions = sorted([*self.sessions, session], key=lambda one: repr(one.connection))
+        session.statement = statement
+        try:
+            if statement.table:
+                self.start(session, statement)
+        except SqlError as error:
+            self._finish_with_error(session, error)
+        self._settle()
+
+    def disconnect(self, connection: Connection) -> None:
+        if session := self.find_session(connection):
+            self.end(session)
+            self._settle()
+
+    def find_session(self, connection: Connection) -> Any:
+        return next((session for session in self.sessions if session.connection == connection), None)
+
+    def _settle(self) -> None:
+        while True:
+            ready = [one for one in self.sessions if one.statement and not one.waits_for]
+            if ready:
+                self._run(self._pick(ready, "goes first"))
+            elif cycle := [one for one in self.sessions if self._waits_for_itself(one)]:
+                victim = self._pick(cycle, "is the victim of the deadlock")
+                self._finish_with_error(victim, Deadlock("it waits for a transaction that waits for it"))
+            else:
+                return
+
+    def _pick(self, sessions: list[Session], reason: str) -> Session:
+        labels = [f"{format_connection(session.connection)} {reason}" for session in sessions]
+        return sessions[labels.index(self.choose(labels))]
+
+    def _waits_for_itself(self, session: Session) -> bool:
+        reached = session.waits_for
+        for _ in self.sessions:
+            reached = reached.union(*(one.waits_for for one in self.sessions if one.connection in reached))
+        return session.connection in reached
+
+    def _run(self, session: Session) -> None:
+        statement = session.statement
+        assert statement is not None
+        result: Any = None
+        try:
+            if statement.verb == "INSERT":
+                result = self.insert(session, statement)
+            elif statement.table:
+                self.scan(session, statement)
+                result = session.found if statement.verb == "SELECT" else len(session.found)
+            session.writes |= session.new_writes
+            if statement.verb == "COMMIT" or statement.is_autocommit:
+                self.commit(session)
+            elif statement.verb == "ROLLBACK":
+                self.end(session)
+        except Blocked as blocked:
+            session.waits_for = blocked.holders
+        except SqlError as error:
+            self._finish_with_error(session, error)
+        else:
+            self.finish(session, Reply(result))
+
+    def _finish_with_error(self, session: Session, error: SqlError) -> None:
+        statement = session.statement
+        assert statement is not None
+        if statement.verb == "COMMIT" or statement.is_autocommit:
+            self.end(session)
+        else:
+            self.fail(session, error)
+        self.finish(session, Reply(None, error.__class__, f"{statement}: {error}"))
+
+    def finish(self, session: Any, reply: Reply) -> None:
+        self.replies.append((session.statement, reply))
+        session.statement, session.new_writes, session.found, session.waits_for = None, {}, (), frozenset()
+
+    def commit(self, session: Any) -> None:
+        self.end(session)
+        for key, row in session.writes.items():
+            for other in self.sessions:
+                if other.snapshot is not None:
+                    other.snapshot.setdefault(key, self.committed.get(key))
+            self.committed[key] = row
+
+    def end(self, session: Session) -> None:
+        """Remove a transaction, with its writes and locks."""
+        self.sessions = self.list_others(session)
+        self.wake_waiters(session)
+
+    def wake_waiters(self, session: Session) -> None:
+        for other in self.sessions:
+            other.waits_for -= {session.connection}
+
+    # -- rows and locks
+
+    def list_others(self, session: Session) -> list[Any]:
+        return [other for other in self.sessions if other.connection != session.connection]
+
+    def list_holders(self, session: Session, lock: Lock) -> list[Session]:
+        """Return the other sessions that hold a conflicting lock."""
+        return [other for other in self.list_others(session) if conflicts(lock, other.locks)]
+
+    def read_latest(self, session: Session, key: Key) -> Row | None:
+        """Return the transaction's own version of a row, or else the last committed one."""
+        return session.writes.get(key, self.committed.get(key))
+
+    def read_snapshot(self, session: Session, table: str) -> list[Row]:
+        return list_rows(self.committed | (session.snapshot or {}) | session.writes, table)
+
+    def list_entries(self, table: str, row: Row | None) -> list[Key]:
+        """Return the entries of a row in the unique indexes, without the primary one. NULL has none."""
+        if row is None:
+            return []
+        keys = [Key(table, names, tuple(row[name] for name in names)) for names in self.tables[table].unique]
+        return [key for key in keys if None not in key.values]
+
+    def find_row(self, session: Session, entry: Key, but: Row | None = None) -> Row | None:
+        """Return the latest row that has an index entry, unless it is a version of `but`."""
+        for row in list_rows(self.committed | session.writes | session.new_writes, entry.table):
+            if tuple(row[name] for name in entry.names) == entry.values and (not but or row.id != but.id):
+                return row
+        return None
+
+    def assign_id(self, session: Session, statement: Statement) -> None:
+        """Give an INSERT the next id, unless it has one."""
+        if statement.verb == "INSERT" and "id" not in dict(statement.values):
+            table = self.tables[statement.table]
+            self.tables[table.name] = table._replace(last_id=table.last_id + 1)
+            session.statement = replace(statement, values=(("id", table.last_id + 1), *statement.values))
+
+
+def conflicts(lock: Lock, held: frozenset[Lock]) -> bool:
+    return Lock(lock.key, "UPDATE") in held or (lock.mode == "UPDATE" and Lock(lock.key, "SHARE") in held)
+
+
+def list_rows(versions: Versions, table: str) -> list[Row]:
+    """Return the rows of a table in the order of their ids."""
+    rows = (versions[key] for key in sorted(key for key in versions if key.table == table))
+    return [row for row in rows if row is not None]
+
+
+def change_row(statement: Statement, row: Row) -> Row | None:
+    """Return the version that a statement writes, which for a DELETE is None."""
+    if statement.changes is None:
+        return None
+    changes = dict(statement.changes(row) if callable(statement.changes) else statement.changes)
+    for name in sorted(changes):
+        if row[name] != changes[name] and name == "id":
+            raise ModelError(f"{statement} changes the id of {row}; delete the row, and insert another")
+    return Row(freeze_columns(dict(row) | changes))
+
+
+def format_duplicate(entry: Key) -> str:
+    return f"a row has {', '.join(_format_columns(tuple(zip(entry.names, entry.values, strict=True))))}"
+
+
+def format_connection(connection: Connection) -> str:
+    client = connection.client
+    name = str(client) if client and client.node else "a process"
+    return f"{name} (connection {connection.number + 1})" if connection.number else name

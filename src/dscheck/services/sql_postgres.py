@@ -1,0 +1,257 @@
+"""PostgreSQL: statements find rows in a snapshot, and then lock their latest versions.
+
+Serializable snapshot isolation (SSI) aborts one of three transactions A -> B -> C, where each has read what
+the next has overwritten, and C has committed first. A may be C, and B is called the pivot. See Ports and
+Grittner, "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012. The model must abort the last of them to
+commit. It may abort earlier, and for conflicts on whole tables, as a sequential scan makes PostgreSQL do.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import permutations
+from typing import Final, NamedTuple
+
+from dscheck.services.sql_engine import (
+    Blocked,
+    Columns,
+    Condition,
+    Engine,
+    Key,
+    Lock,
+    LockNotAvailable,
+    Reply,
+    Row,
+    SerializationFailure,
+    Session,
+    SqlError,
+    Statement,
+    TransactionAborted,
+    UniqueViolation,
+    change_row,
+    format_duplicate,
+    get_key,
+)
+
+Reads = frozenset[tuple[str, Columns]]
+"""Tables, each with the equalities of a WHERE clause."""
+Writes = frozenset[tuple[str, Row]]
+"""Tables, each with the old or the new version of a row."""
+_WRITTEN: Final = "WRITTEN"
+"""The mode of a lock on an index entry of a row that is written. An insert waits for this lock alone."""
+_CONCURRENT_UPDATE: Final = "another transaction has changed the row since the snapshot"
+_DEPENDENCIES: Final = "its reads and writes conflict with those of concurrent transactions"
+
+
+class _Reader(NamedTuple):
+    """A committed transaction that may be the A of a pivot."""
+
+    reads: Reads
+    earlier: Writes
+    """The writes of the transactions that have committed early enough to be its C."""
+
+
+@dataclass
+class _Session(Session):
+    is_aborted: bool = False
+    deleted: frozenset[Key] = frozenset()
+    targets: tuple[Key, ...] = ()
+    """The rows that the statement has found in its snapshot, and has yet to lock."""
+    arbiter: tuple[str, ...] = ()
+    """The conflict target of the statement."""
+
+    # For SSI, about serializable transactions alone:
+    reads: Reads = frozenset()
+    written: Writes = frozenset()
+    missed: Writes = frozenset()
+    """What was committed since the snapshot."""
+    missed_of_pivots: Writes = frozenset()
+    may_have_missed_pivot: bool = False
+    readers: frozenset[_Reader] = frozenset()
+
+
+def _overlaps(reads: Reads, writes: Writes) -> bool:
+    return any(
+        table == other and Condition(equal).matches(row) for table, equal in reads for other, row in writes
+    )
+
+
+def _shares_table(reads: Reads, writes: Writes) -> bool:
+    return any(table == other for table, _ in reads for other, _ in writes)
+
+
+class PostgresEngine(Engine):
+    session_class = _Session
+
+    def start(self, session: _Session, statement: Statement) -> None:
+        if session.is_aborted:
+            raise TransactionAborted("an earlier statement of the transaction has failed")
+        if session.snapshot is None and session.isolation in ("repeatable read", "serializable"):
+            session.snapshot = {}
+        if statement.verb == "INSERT":
+            unique = self.tables[statement.table].unique
+            session.arbiter = ("id",) if "id" in dict(statement.values) or not unique else unique[0]
+            self.assign_id(session, statement)
+            return
+        if session.isolation == "serializable":
+            session.reads |= {(statement.table, statement.condition.equal)}
+        rows = [
+            row for row in self.read_snapshot(session, statement.table) if statement.condition.matches(row)
+        ]
+        keys = tuple(dict.fromkeys(get_key(statement.table, row) for row in rows))
+        if statement.verb != "SELECT":
+            session.targets = self.choose_order(session, keys)
+        elif statement.lock:
+            session.targets = keys
+        else:
+            session.found = tuple(rows[: statement.limit])
+
+    def read_snapshot(self, session: Session, table: str) -> list[Row]:
+        """If another transaction deletes a row, and this one inserts its id again, it sees both rows."""
+        snapshot = session.snapshot or {}
+        deleted = [snapshot.get(key) for key in session.writes if key.table == table]
+        rows = [row for row in deleted if row] + super().read_snapshot(session, table)
+        return sorted(rows, key=lambda row: row.id)
+
+    def scan(self, session: _Session, statement: Statement) -> None:
+        self._allow_false_positive(session, statement)
+        while session.targets and len(session.found) != statement.limit:
+            key = session.targets[0]
+            lock = Lock(key, statement.lock or "")
+            if self._is_stale(session, key, statement.condition):
+                raise SerializationFailure(_CONCURRENT_UPDATE)
+            holders = self.list_holders(session, lock)
+            if not holders:
+                session.locks |= {lock}
+                row = self.read_latest(session, key)
+                if row and statement.condition.matches(row):  # read committed checks the clause again
+                    if statement.verb != "SELECT":
+                        self._write(session, statement.table, row, change_row(statement, row))
+                    session.found += (row,)
+            elif statement.if_locked == "NOWAIT":
+                raise LockNotAvailable("another transaction has locked the row")
+            elif statement.if_locked is None:
+                raise Blocked(holders)
+            session.targets = session.targets[1:]
+
+    def choose_order(self, session: _Session, keys: tuple[Key, ...]) -> tuple[Key, ...]:
+        """An UPDATE or DELETE locks rows in the order of its plan. That matters only if it has to wait."""
+        if not any(self.list_holders(session, Lock(key, "UPDATE")) for key in keys):
+            return keys
+        by_id = {key.values[0]: key for key in keys}
+        return tuple(by_id[one] for one in self.choose(list(permutations(by_id))))
+
+    def _is_stale(self, session: _Session, key: Key, condition: Condition) -> bool:
+        """Return whether the statement has found a version that a committed transaction has replaced."""
+        if session.snapshot is None or key not in session.snapshot:
+            return False
+        return key not in session.writes or condition.matches(session.snapshot[key])
+
+    def insert(self, session: _Session, statement: Statement) -> Row | None:
+        self._allow_false_positive(session, statement)
+        table, row = statement.table, Row(statement.values)
+        session.new_writes = {}
+        if session.targets and session.targets[0] in (session.snapshot or {}):
+            raise SerializationFailure(_CONCURRENT_UPDATE)
+        session.targets = ()
+        for entry in self._list_all_entries(table, row):
+            if statement.ignores_duplicates or (
+                statement.changes is not None and entry.names == session.arbiter
+            ):
+                self._wait_for_writers(session, entry)
+                if duplicate := self.find_row(session, entry):
+                    return self._resolve_conflict(session, statement, duplicate)
+        self._write(session, table, None, row)
+        return row
+
+    def _resolve_conflict(self, session: _Session, statement: Statement, duplicate: Row) -> Row | None:
+        key = get_key(statement.table, duplicate)
+        if not statement.ignores_duplicates:
+            if holders := self.list_holders(session, Lock(key, "UPDATE")):
+                if key not in (session.snapshot or {}):
+                    session.targets = (key,)
+                raise Blocked(holders)
+            session.locks |= {Lock(key, "UPDATE")}
+        if key in (session.snapshot or {}) and key not in session.writes:
+            raise SerializationFailure(_CONCURRENT_UPDATE)
+        row = change_row(statement, duplicate)
+        if row:
+            self._write(session, statement.table, duplicate, row)
+        return row
+
+    def _write(self, session: _Session, table: str, old: Row | None, new: Row | None) -> None:
+        versions = [row for row in (old, new) if row]
+        key = get_key(table, versions[0])
+        if session.isolation == "serializable":
+            session.written |= {(table, row) for row in versions}
+        old_entries = self._list_all_entries(table, old)
+        session.locks |= {Lock(entry, _WRITTEN) for entry in old_entries}
+        for entry in self._list_all_entries(table, new):
+            if entry not in old_entries:
+                self._wait_for_writers(session, entry)
+                if self.find_row(session, entry):
+                    self._require_serializable(session)
+                    raise UniqueViolation(format_duplicate(entry))
+                session.locks |= {Lock(entry, _WRITTEN)}
+        session.new_writes[key] = new
+        if new is None:
+            session.deleted |= {key}
+
+    def _list_all_entries(self, table: str, row: Row | None) -> list[Key]:
+        return [get_key(table, row), *self.list_entries(table, row)] if row else []
+
+    def _wait_for_writers(self, session: _Session, entry: Key) -> None:
+        if writers := [other for other in self.list_others(session) if Lock(entry, _WRITTEN) in other.locks]:
+            raise Blocked(writers)
+
+    def finish(self, session: _Session, reply: Reply) -> None:
+        super().finish(session, reply)
+        session.targets, session.arbiter = (), ()
+
+    def fail(self, session: _Session, error: SqlError) -> None:
+        aborted = _Session(session.connection, session.isolation, is_aborted=True)
+        self.sessions[self.sessions.index(session)] = aborted
+        self.wake_waiters(session)
+
+    def commit(self, session: _Session) -> None:
+        """That of an aborted transaction has nothing to write, and reports no error."""
+        if session.isolation == "serializable":
+            self._allow_false_positive(session, Statement("COMMIT"))
+            self._require_serializable(session)
+            for other in self.list_others(session):
+                if other.isolation == "serializable" and not other.is_aborted:
+                    self._record_commit(session, other)
+        for other in self.list_others(session):
+            if other.snapshot is None:  # a new row with the id of a deleted one is not in its snapshot
+                other.targets = tuple(key for key in other.targets if key not in session.deleted)
+        super().commit(session)
+
+    # -- SSI
+
+    def _record_commit(self, session: _Session, other: _Session) -> None:
+        other.missed |= session.written
+        if _overlaps(session.reads, session.missed):
+            other.missed_of_pivots |= session.written
+        if session.written and _shares_table(session.reads, session.missed):
+            other.may_have_missed_pivot = True
+        # If A has only read, C must have committed before A's snapshot.
+        earlier = other.missed if session.written else other.missed - session.missed
+        if session.reads and earlier:
+            other.readers |= {_Reader(session.reads, earlier)}
+
+    def _require_serializable(self, session: _Session) -> None:
+        is_pivot = any(
+            _overlaps(reader.reads, session.written) and _overlaps(session.reads, reader.earlier)
+            for reader in session.readers
+        )
+        if is_pivot or _overlaps(session.reads, session.missed_of_pivots):
+            raise SerializationFailure(_DEPENDENCIES)
+
+    def _allow_false_positive(self, session: _Session, statement: Statement) -> None:
+        may_be_pivot = session.written or statement.verb in ("INSERT", "UPDATE", "DELETE")
+        is_suspect = may_be_pivot or session.may_have_missed_pivot
+        if is_suspect and _shares_table(session.reads, session.missed) and self.choose_to_abort():
+            raise SerializationFailure(_DEPENDENCIES)
+
+    def choose_to_abort(self) -> bool:
+        return self.choose(("SSI does not abort", "SSI aborts")) == "SSI aborts"
