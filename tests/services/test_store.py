@@ -338,15 +338,16 @@ def test_a_worker_gets_the_last_change_but_may_miss_a_short_lived_key():
     assert list_ends(Working()) == [(), (1, None), (None, None), (None,)]
 
 
-def test_a_cached_value_is_a_copy():
+def test_a_cached_value_is_a_copy_with_the_same_nodes():
     class Changing(Watching):
         def setup(self):
             super().setup()
-            self.store.data["a/1"] = {"count": 0}
+            self.store.data["a/1"] = {"count": 0, "owners": [self.controller]}
 
         @process
         async def run(self, c: Controller):
             value = await c.get_cached("a/1")
+            assert value["owners"][0] is c
             value["count"] += 1
             self.result = self.store.data["a/1"]["count"], c.cache["a/1"]["count"]
 
@@ -414,6 +415,7 @@ class ExpiringLock(Model):
         return self.store.data["count"] >= self.acknowledged
 
 
+@pytest.mark.exhaustive
 def test_a_lock_that_expires_needs_a_conditional_write():
     assert find_violated(ExpiringLock()) == "no_lost_update"
     assert_holds(ExpiringLock(checks_version=True))

@@ -71,7 +71,8 @@ class Store(Node):
 
     **Replicas.** With `stale_reads = True`, `get` and `list` may read any earlier state until the replicas
     catch up, so a later read may be older. With `failovers = 1`, the store may once go back to an earlier
-    state, as Redis does when it promotes a replica, or restarts without `appendfsync always`.
+    state, as Redis does when it promotes a replica, or restarts without `appendfsync always`. Earlier states
+    include those before a `put` in `setup`, but not those before an assignment to `data`.
 
     **Left out:** the length of a TTL; leases that several keys share; eviction; the order of versions across
     keys; reads at an old version; lists in pages, or across partitions, which are no snapshot; and S3's 409
@@ -356,7 +357,7 @@ class Informer(Node):
         """Return the value in the cache, or None."""
         yield from self._wait_for_cache(key)
         print(f"the cache has {key!r}: {self.cache.get(key)!r}")
-        return deepcopy(self.cache.get(key))
+        return _copy(self.cache.get(key))
 
     def get_cached_versioned(self, key: str) -> Steps[tuple[Any, Any]]:
         """Return the value in the cache and its version, or None and 0."""
@@ -368,7 +369,7 @@ class Informer(Node):
         yield from self._wait_for_cache(prefix)
         pairs = _select(self.cache, prefix)
         print(f"the cache has {dict(pairs)}")
-        return deepcopy(pairs)
+        return tuple((key, _copy(value)) for key, value in pairs)
 
     def wait_for_change(self) -> Steps[str]:
         """Wait for a key in the work queue, and take it. A later event puts it there again."""
@@ -442,3 +443,12 @@ class Informer(Node):
 
 def _select(data: dict[str, Any], prefix: str) -> Pairs:
     return tuple((key, data[key]) for key in sorted(data) if key.startswith(prefix))
+
+
+def _copy(value: Any) -> Any:
+    """Like `deepcopy`, but keep the nodes in the value, so that `is` compares them."""
+    if type(value) is dict:
+        return {key: _copy(item) for key, item in value.items()}
+    if type(value) in (list, tuple):
+        return type(value)(map(_copy, value))
+    return value if isinstance(value, Node) else deepcopy(value)
