@@ -142,7 +142,9 @@ CLUSTER: Final = Option(
 
 VERBOSE: Final = Option("Output", "flag", "Add the details that the report leaves out.")
 ALL_STEPS: Final = Option(
-    "Output", "flag", "Print a long counterexample without folding its repeated rounds."
+    "Output",
+    "flag",
+    "Print every step of a counterexample, also repeated rounds and those that only prepare a call.",
 )
 HIDE: Final = Option(
     "Output", "text", "Leave the changes of this variable out of the trace; repeatable.", is_repeatable=True

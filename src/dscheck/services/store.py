@@ -143,7 +143,7 @@ class Store(Node):
         return True
 
     @remote
-    def put_versioned(self, key: str, value: Any, **options: Any) -> Any:
+    def put_versioned(self, /, key: str, value: Any, **options: Any) -> Any:
         """Like `put`, but return the new version, which can be a fencing token, or None if it fails."""
         return self._reveal_version(key) if self.put(key, value, **options) else None
 

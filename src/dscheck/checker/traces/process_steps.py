@@ -9,6 +9,7 @@ from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.traces.execution import trace_step
 from dscheck.checker.traces.slicing import find_read_slots
+from dscheck.common.user_frames import SERVICES
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -52,11 +53,13 @@ def _name(place: Place) -> str:
 
 
 def _is_private(layout: Layout, place: Place) -> bool:
-    """Return whether it is a count of crashes, or a variable such as `_sessions` of a node that is called."""
-    if not isinstance(place.owner, Node):
+    """Return whether it is a count of crashes, or a variable such as `_sessions` of a service."""
+    if not isinstance(node := place.owner, Node):
         return False
-    is_private = place.owner in layout.remote_nodes and place.name.startswith("_")
-    return is_private or place is layout.crash_counts.get(place.owner)
+    is_service = node in layout.remote_nodes or any(
+        cls.__module__.startswith(SERVICES) for cls in type(node).__mro__
+    )
+    return (is_service and place.name.startswith("_")) or place is layout.crash_counts.get(node)
 
 
 def _is_calling(system: System, place: Place, state: State) -> bool:

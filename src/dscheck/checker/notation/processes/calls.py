@@ -261,7 +261,7 @@ class _Execution:
 
     def __init__(self, origin: Caller | None = None) -> None:
         scope = _get_scope()
-        self._scope = CallScope(scope and scope.node, origin, is_in_method=True)
+        self._scope = CallScope(scope.node if scope else None, origin, is_in_method=True)
         self.error: Exception | None = None
 
     def __enter__(self) -> Self:

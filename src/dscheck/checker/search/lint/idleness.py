@@ -104,7 +104,7 @@ class Idleness:
             one: {other for other in others if (one, other) not in with_effect}
             for one, others in following.items()
         }
-        first = graph.get_location(instances[0], 0)
+        first: Location = graph.get_location(instances[0], 0)
         before_any_effect = find_reachable([first], quiet)
         starts: dict[Location, bool] = {}
         for loop in _list_components(following):

@@ -135,7 +135,7 @@ class ProcessGraph:
 def search_again(system: System, depth: int | None) -> ProcessGraph | None:
     """Return the graph after a search that has not kept it; None if it is too large without a reduction."""
     system.disable_symmetry()
-    abstract = system.spec and (system.spec.rules, system.spec, system.spec.initial)
+    abstract = None if system.spec is None else (system.spec.rules, system.spec, system.spec.initial)
     search = Search(system.rules, system, system.initial, spec=abstract, direct=system.direct)
     report = search.breadth_first(depth=depth, states=MAX_STATES + 1)
     return ProcessGraph(system, search, report) if report.stop in ("exhausted", "depth") else None
