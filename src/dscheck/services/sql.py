@@ -112,6 +112,8 @@ class _Statements:
         If another row has its id or a unique key, this raises UniqueViolation. With `on_conflict="ignore"`,
         it returns None instead. With changes as for `update`, it updates that row, and returns it.
         """
+        if values.get("id") is None:
+            values.pop("id", None)
         statement = Statement("INSERT", table, values=freeze_columns(values))
         if on_conflict == "ignore":
             statement = replace(statement, ignores_duplicates=True)
@@ -177,7 +179,7 @@ class Sql(_Statements, Node):
     _sessions: tuple[tuple[Any, ...], ...] = volatile(())
     _sockets: tuple[_Socket, ...] = volatile(())
     _connections: set[Connection] = var(set())
-    """Those that clients have opened. This and the next two are their knowledge, which survives the server."""
+    """Those that clients have opened. This and the next two are theirs, and survive the server's crash."""
     _abandoned: set[Connection] = var(set())
     _timed_out: set[Connection] = var(set())
 
@@ -233,9 +235,10 @@ class Sql(_Statements, Node):
         engine = self._load()
         self._get_table(statement.table)
         engine.execute(statement)
-        require(engine.replies)
+        replies = [reply for ended, reply in engine.replies if ended.connection == statement.connection]
+        require(replies)
         self._store(engine)
-        return _unpack(engine.replies[0][1])
+        return _unpack(replies[0])
 
     @remote
     def _probe(self) -> None:
@@ -252,7 +255,7 @@ class Sql(_Statements, Node):
         while connection in self._connections:
             if connection in self._abandoned:
                 abandoned += 1
-            connection = connection._replace(number=connection.number + 1)
+            connection = replace(connection, number=connection.number + 1)
         require(abandoned < _MAX_ABANDONED)
         self._connections.add(connection)
         self._fill_buffer(connection, None)
@@ -451,13 +454,21 @@ class MariaDB(Sql):
     `UniqueViolation` and `LockNotAvailable` undo only their statement, and a duplicate stays locked. An
     explicit id advances the generated ones.
 
-    **Left out:** the order and the deadlocks of scans of secondary indexes.
+    Set `snapshot_isolation = True` for `innodb_snapshot_isolation`, the default since MariaDB 11.6.2.
+    To lock a row that was changed since the snapshot then raises `SerializationFailure`, and rolls the
+    transaction back. A serializable transaction takes that snapshot at its first statement.
+
+    **Left out:** indexes that are not unique. The choices above cover what they leave unlocked, but not the
+    order in which they lock rows, nor all their deadlocks.
     """
 
     isolation = "repeatable read"
+    snapshot_isolation = False
 
     def _load(self) -> Engine:
-        return InnoDbEngine(self._tables, self._sessions)
+        engine = InnoDbEngine(self._tables, self._sessions)
+        engine.snapshot_isolation = self.snapshot_isolation
+        return engine
 
 
 def _make_condition(where: Where, equal: Mapping[str, Any]) -> Condition:

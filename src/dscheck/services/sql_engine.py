@@ -14,6 +14,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from types import FunctionType
 from typing import Any, Literal, NamedTuple, TypeVar
 
 from dscheck import Caller, ModelError, choose
@@ -65,7 +66,7 @@ class Row:
         for column, value in self._columns:
             if column == name:
                 return value
-        raise ModelError(f"{self} has no column {name!r}; give each column in the insert, if only as None")
+        raise AttributeError(f"{self} has no column {name!r}; give each one in the insert, if only as None")
 
     def __iter__(self) -> Any:
         return iter(self._columns)
@@ -106,12 +107,18 @@ Versions = dict[Key, Row | None]
 """Rows by their primary keys. None is a row that does not exist."""
 
 
+def add_once(items: tuple[T, ...], item: T) -> tuple[T, ...]:
+    return items if item in items else (*items, item)
+
+
 class Lock(NamedTuple):
     key: Key
     mode: str
+    """As in FOR UPDATE and FOR SHARE."""
 
 
-class Condition(NamedTuple):
+@dataclass(frozen=True)
+class Condition:
     """A WHERE clause."""
 
     equal: Columns = ()
@@ -122,10 +129,28 @@ class Condition(NamedTuple):
             return False
         return self.where is None or bool(self.where(row))
 
+    def __eq__(self, other: object) -> bool:
+        """A loop makes a new function in each round, which must not count as a new condition."""
+        if not isinstance(other, Condition) or self.equal != other.equal:
+            return False
+        if isinstance(self.where, FunctionType) and isinstance(other.where, FunctionType):
+            one, two = self.where, other.where
+            return (one.__code__, one.__closure__, one.__defaults__) == (
+                two.__code__,
+                two.__closure__,
+                two.__defaults__,
+            )
+        return self.where == other.where
 
-class Connection(NamedTuple):
-    client: Caller | None
-    number: int
+    def __hash__(self) -> int:
+        return hash(self.equal)
+
+
+@dataclass(frozen=True)
+class Connection:
+    client: Caller | None = None
+    """None outside a process."""
+    number: int = 0
 
 
 @dataclass(frozen=True)
@@ -141,7 +166,7 @@ class Statement:
     lock: Literal["UPDATE", "SHARE"] | None = None
     if_locked: Literal["SKIP LOCKED", "NOWAIT"] | None = None
     limit: int | None = None
-    connection: Connection = Connection(None, 0)
+    connection: Connection = Connection()
     isolation: str = ""
     is_autocommit: bool = False
 
@@ -421,7 +446,7 @@ def change_row(statement: Statement, row: Row) -> Row | None:
     for name in sorted(changes):
         if row[name] != changes[name] and name == "id":
             raise ModelError(f"{statement} changes the id of {row}; delete the row, and insert another")
-    return Row(freeze_columns(dict(row) | changes))
+    return Row(freeze_columns(dict(row._columns) | changes))
 
 
 def format_duplicate(entry: Key) -> str:

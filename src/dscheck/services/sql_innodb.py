@@ -1,8 +1,9 @@
 """MariaDB's InnoDB: a plain select reads a snapshot, and other statements lock and read the latest rows.
 
 Which locks a statement takes depends on its plan, on the neighbours of a key in its index, and on when
-deleted entries are purged. So the model has two kinds. Every plan takes the locks in `Session.locks`, and they
-always block. Some plans take the *possible* locks, and for these the search tries both to wait and to go on.
+deleted entries are purged. So the model has two kinds. Every plan takes the locks in `Session.locks`, and
+they always block. Some plans take the *possible* locks, and for these the search tries both to wait and to go
+on.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from dscheck.services.sql_engine import (
     Statement,
     UniqueViolation,
     Versions,
+    add_once,
     change_row,
     conflicts,
     format_connection,
@@ -58,8 +60,7 @@ class _Session(Session):
         return self.isolation in ("repeatable read", "serializable")
 
     def add_gap(self, gap: _Gap) -> None:
-        if gap not in self.gaps:
-            self.gaps += (gap,)
+        self.gaps = add_once(self.gaps, gap)
 
     def list_gaps(self) -> tuple[_Gap, ...]:
         """Include those that a waiting scan has passed."""
@@ -77,11 +78,14 @@ class InnoDbEngine(Engine):
 
     def start(self, session: _Session, statement: Statement) -> None:
         self.assign_id(session, statement)
-        if statement.verb != "SELECT" or statement.lock:
-            return
-        if session.isolation == "serializable" and not statement.is_autocommit:
+        is_plain_select = statement.verb == "SELECT" and not statement.lock
+        if is_plain_select and session.isolation == "serializable" and not statement.is_autocommit:
             session.statement = replace(statement, lock="SHARE")
-        elif session.isolation == "repeatable read" and session.snapshot is None:
+        if session.isolation == "serializable":
+            takes_snapshot = self.snapshot_isolation
+        else:
+            takes_snapshot = is_plain_select and session.isolation == "repeatable read"
+        if takes_snapshot and session.snapshot is None:
             session.snapshot = {}
 
     def scan(self, session: _Session, statement: Statement) -> None:
@@ -167,14 +171,25 @@ class InnoDbEngine(Engine):
 
     def _visit(self, session: _Session, statement: Statement, key: Key, uncommitted: Row | None) -> None:
         lock, row = Lock(key, statement.lock or ""), self.read_latest(session, key)
+        # Such an update skips a locked row whose committed version does not match.
+        is_semi_consistent = statement.verb == "UPDATE" and not (
+            session.locks_gaps or self.snapshot_isolation
+        )
         if row and statement.condition.matches(row):
             self._wait(session, lock)
             session.locks |= {lock}
             self._apply(session, statement, row)
-        elif session.locks_gaps or statement.verb != "UPDATE":  # else it is a semi-consistent read
+        elif not is_semi_consistent:
             self._wait(session, lock, is_certain=statement.condition.matches(uncommitted))
             if session.locks_gaps:
                 session.possible_locks |= {lock}
+
+    def _require_unchanged(self, session: _Session, key: Key, *, is_certain: bool) -> None:
+        """With snapshot isolation, a statement cannot lock a version that its snapshot lacks."""
+        if self.snapshot_isolation and key in (session.snapshot or {}) and key not in session.writes:
+            options = ("the plan does not visit a changed row", "the plan visits a changed row")
+            if is_certain or self.choose(options) == options[1]:
+                raise SerializationFailure("another transaction has changed the row since the snapshot")
 
     def _apply(self, session: _Session, statement: Statement, row: Row) -> None:
         if statement.verb != "SELECT":
@@ -195,6 +210,8 @@ class InnoDbEngine(Engine):
             for entry in new_entries:
                 if entry not in old_entries and self._add_entry(session, entry, new):
                     raise UniqueViolation(format_duplicate(entry))
+            if new_entries != old_entries:
+                self._add_null_entries(session, table, new)
 
     def insert(self, session: _Session, statement: Statement) -> Row | None:
         row = Row(statement.values)
@@ -205,6 +222,7 @@ class InnoDbEngine(Engine):
                 self._undo_statement(session)
                 return self._resolve_conflict(session, statement, entry, duplicate)
             session.new_writes[key] = row
+        self._add_null_entries(session, statement.table, row)
         table = self.tables[statement.table]
         if isinstance(row.id, int) and row.id > table.last_id:
             self.tables[table.name] = table._replace(last_id=row.id)
@@ -231,6 +249,11 @@ class InnoDbEngine(Engine):
             session.locks |= {Lock(entry, "UPDATE")}
         return None
 
+    def _add_null_entries(self, session: _Session, table: str, row: Row) -> None:
+        """These have no duplicates, but go into a gap too."""
+        if len(self.list_entries(table, row)) < len(self.tables[table].unique):
+            self._wait_for_gaps(session, table, row, is_primary=False)
+
     def _resolve_conflict(self, session: _Session, statement: Statement, entry: Key, row: Row) -> Row | None:
         if statement.ignores_duplicates:
             return None
@@ -246,7 +269,7 @@ class InnoDbEngine(Engine):
     # -- waits
 
     def _wait(self, session: _Session, lock: Lock, *, is_certain: bool = True) -> None:
-        """Raise `Blocked` unless the lock is free."""
+        """Raise `Blocked` unless the lock is free. `is_certain` is whether every plan requests it."""
         if lock in session.locks or lock._replace(mode="UPDATE") in session.locks:
             return
         holders = self.list_holders(session, lock)
@@ -256,6 +279,9 @@ class InnoDbEngine(Engine):
                 [one for one in others if conflicts(lock, one.locks | one.possible_locks)]
             )
         if not holders:
+            self._require_unchanged(
+                session, lock.key, is_certain=is_certain and bool(self.committed.get(lock.key))
+            )
             return
         assert session.statement
         if not session.statement.if_locked:

@@ -10,11 +10,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import permutations
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from dscheck.services.sql_engine import (
     Blocked,
-    Columns,
     Condition,
     Engine,
     Key,
@@ -28,13 +27,12 @@ from dscheck.services.sql_engine import (
     Statement,
     TransactionAborted,
     UniqueViolation,
+    add_once,
     change_row,
     format_duplicate,
     get_key,
 )
 
-Reads = frozenset[tuple[str, Columns]]
-"""Tables, each with the equalities of a WHERE clause."""
 Writes = frozenset[tuple[str, Row]]
 """Tables, each with the old or the new version of a row."""
 _WRITTEN: Final = "WRITTEN"
@@ -43,10 +41,24 @@ _CONCURRENT_UPDATE: Final = "another transaction has changed the row since the s
 _DEPENDENCIES: Final = "its reads and writes conflict with those of concurrent transactions"
 
 
+class _Read(NamedTuple):
+    """What every plan of a statement reads."""
+
+    table: str
+    condition: Condition
+    last_id: Any
+    """That of its last row, if it has stopped at its limit."""
+
+    def includes(self, table: str, row: Row) -> bool:
+        if table != self.table or (self.last_id is not None and row.id > self.last_id):
+            return False
+        return self.condition.matches(row)
+
+
 class _Reader(NamedTuple):
     """A committed transaction that may be the A of a pivot."""
 
-    reads: Reads
+    reads: tuple[_Read, ...]
     earlier: Writes
     """The writes of the transactions that have committed early enough to be its C."""
 
@@ -61,23 +73,22 @@ class _Session(Session):
     """The conflict target of the statement."""
 
     # For SSI, about serializable transactions alone:
-    reads: Reads = frozenset()
+    reads: tuple[_Read, ...] = ()
+    read_tables: frozenset[str] = frozenset()
     written: Writes = frozenset()
     missed: Writes = frozenset()
     """What was committed since the snapshot."""
     missed_of_pivots: Writes = frozenset()
     may_have_missed_pivot: bool = False
-    readers: frozenset[_Reader] = frozenset()
+    readers: tuple[_Reader, ...] = ()
+
+    @property
+    def may_have_missed_write(self) -> bool:
+        return any(table in self.read_tables for table, _ in self.missed)
 
 
-def _overlaps(reads: Reads, writes: Writes) -> bool:
-    return any(
-        table == other and Condition(equal).matches(row) for table, equal in reads for other, row in writes
-    )
-
-
-def _shares_table(reads: Reads, writes: Writes) -> bool:
-    return any(table == other for table, _ in reads for other, _ in writes)
+def _overlaps(reads: tuple[_Read, ...], writes: Writes) -> bool:
+    return any(read.includes(table, row) for read in reads for table, row in writes)
 
 
 class PostgresEngine(Engine):
@@ -94,7 +105,7 @@ class PostgresEngine(Engine):
             self.assign_id(session, statement)
             return
         if session.isolation == "serializable":
-            session.reads |= {(statement.table, statement.condition.equal)}
+            session.read_tables |= {statement.table}
         rows = [
             row for row in self.read_snapshot(session, statement.table) if statement.condition.matches(row)
         ]
@@ -133,6 +144,9 @@ class PostgresEngine(Engine):
             elif statement.if_locked is None:
                 raise Blocked(holders)
             session.targets = session.targets[1:]
+        if session.isolation == "serializable" and statement.limit != 0:
+            last_id = session.found[-1].id if len(session.found) == statement.limit else None
+            session.reads = add_once(session.reads, _Read(statement.table, statement.condition, last_id))
 
     def choose_order(self, session: _Session, keys: tuple[Key, ...]) -> tuple[Key, ...]:
         """An UPDATE or DELETE locks rows in the order of its plan. That matters only if it has to wait."""
@@ -232,12 +246,12 @@ class PostgresEngine(Engine):
         other.missed |= session.written
         if _overlaps(session.reads, session.missed):
             other.missed_of_pivots |= session.written
-        if session.written and _shares_table(session.reads, session.missed):
+        if session.written and session.may_have_missed_write:
             other.may_have_missed_pivot = True
         # If A has only read, C must have committed before A's snapshot.
         earlier = other.missed if session.written else other.missed - session.missed
         if session.reads and earlier:
-            other.readers |= {_Reader(session.reads, earlier)}
+            other.readers = add_once(other.readers, _Reader(session.reads, earlier))
 
     def _require_serializable(self, session: _Session) -> None:
         is_pivot = any(
@@ -250,7 +264,7 @@ class PostgresEngine(Engine):
     def _allow_false_positive(self, session: _Session, statement: Statement) -> None:
         may_be_pivot = session.written or statement.verb in ("INSERT", "UPDATE", "DELETE")
         is_suspect = may_be_pivot or session.may_have_missed_pivot
-        if is_suspect and _shares_table(session.reads, session.missed) and self.choose_to_abort():
+        if is_suspect and session.may_have_missed_write and self.choose_to_abort():
             raise SerializationFailure(_DEPENDENCIES)
 
     def choose_to_abort(self) -> bool:

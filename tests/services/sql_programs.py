@@ -1,0 +1,337 @@
+"""Small programs of SQL clients, and their outcomes in the model.
+
+All use one table, `t(id, name UNIQUE, v)`, which begins with the rows of `SEED`.
+"""
+
+from ast import literal_eval
+from collections import defaultdict
+from dataclasses import replace
+from random import Random
+from typing import NamedTuple
+
+from dscheck import Caller, Model, Node, Verdict, action, always, at, explore, process, require, var
+from dscheck.services import sql
+from dscheck.services.sql_engine import Connection, Row, Statement, Table, freeze_columns
+from dscheck.services.sql_innodb import InnoDbEngine
+from dscheck.services.sql_postgres import PostgresEngine
+
+SEED = ((1, 10, 1), (2, 20, 2))
+COLUMNS = ("id", "name", "v")
+LEVELS = {
+    "postgres": ("read committed", "repeatable read", "serializable"),
+    "mariadb": ("read uncommitted", "read committed", "repeatable read", "serializable"),
+    "mariadb-snapshot": ("repeatable read", "serializable", "repeatable read", "read committed"),
+}
+
+
+class SnapshotEngine(InnoDbEngine):
+    snapshot_isolation = True
+
+
+class SnapshotMariaDB(sql.MariaDB):
+    snapshot_isolation = True
+
+
+ENGINES = {"postgres": PostgresEngine, "mariadb": InnoDbEngine, "mariadb-snapshot": SnapshotEngine}
+SERVICES = {"postgres": sql.Postgres, "mariadb": sql.MariaDB, "mariadb-snapshot": SnapshotMariaDB}
+CONDITIONS = {
+    "TRUE": {},
+    **{f"id = {id_}": {"id": id_} for id_ in (1, 2, 3)},
+    **{f"name = {name}": {"name": name} for name in (10, 20, 30)},
+    **{f"v = {v}": {"v": v} for v in (1, 2, 3)},
+    "id = 1 AND v = 1": {"id": 1, "v": 1},
+    "v >= 2": {"where": lambda row: row.v >= 2},
+    "id <= 1": {"where": lambda row: row.id <= 1},
+    "id >= 2": {"where": lambda row: row.id >= 2},
+}
+CHANGES = {
+    "v = v + 1": lambda row: {"v": row.v + 1},
+    **{f"v = {v}": {"v": v} for v in range(1, 9)},
+    **{f"name = {name}": {"name": name} for name in (10, 30)},
+}
+SUFFIXES = {
+    "": {},
+    "LIMIT 1": {"limit": 1},
+    "FOR UPDATE": {"for_update": True},
+    "FOR SHARE": {"for_share": True},
+    "LIMIT 1 FOR UPDATE": {"limit": 1, "for_update": True},
+    "LIMIT 1 FOR UPDATE SKIP LOCKED": {"limit": 1, "for_update": True, "skip_locked": True},
+    "FOR UPDATE NOWAIT": {"for_update": True, "nowait": True},
+}
+
+
+class Select(NamedTuple):
+    condition: str = "TRUE"
+    suffix: str = ""
+
+    def call(self, target):
+        return target.select("t", **CONDITIONS[self.condition], **SUFFIXES[self.suffix])
+
+    def to_sql(self, product):
+        suffix = (
+            self.suffix if product == "postgres" else self.suffix.replace("FOR SHARE", "LOCK IN SHARE MODE")
+        )
+        return f"SELECT id, name, v FROM t WHERE {self.condition} ORDER BY id {suffix}"
+
+
+class Update(NamedTuple):
+    change: str
+    condition: str
+
+    def call(self, target):
+        return target.update("t", CHANGES[self.change], **CONDITIONS[self.condition])
+
+    def to_sql(self, product):
+        return f"UPDATE t SET {self.change} WHERE {self.condition}"
+
+
+class Delete(NamedTuple):
+    condition: str
+
+    def call(self, target):
+        return target.delete("t", **CONDITIONS[self.condition])
+
+    def to_sql(self, product):
+        return f"DELETE FROM t WHERE {self.condition}"
+
+
+class Insert(NamedTuple):
+    id: int | None
+    name: int | None
+    v: int
+    on_conflict: str | None = None
+
+    def call(self, target):
+        key = {} if self.id is None else {"id": self.id}
+        on_conflict = CHANGES.get(self.on_conflict, self.on_conflict)
+        return target.insert("t", **key, name=self.name, v=self.v, on_conflict=on_conflict)
+
+    def to_sql(self, product):
+        into = f"INTO t VALUES ({self.id or 'DEFAULT'}, {self.name or 'NULL'}, {self.v})"
+        if self.on_conflict == "ignore":
+            into = f"{into} ON CONFLICT DO NOTHING" if product == "postgres" else f"IGNORE {into}"
+        elif self.on_conflict and product == "postgres":
+            change = self.on_conflict.replace("v + 1", "t.v + 1")
+            into += f" ON CONFLICT ({'id' if self.id else 'name'}) DO UPDATE SET {change}"
+        elif self.on_conflict:
+            into += f" ON DUPLICATE KEY UPDATE {self.on_conflict}"
+        return f"INSERT {into} RETURNING id, name, v"
+
+
+class End(NamedTuple):
+    verb: str
+
+    def call(self, target):
+        return target.commit() if self.verb == "COMMIT" else target.rollback()
+
+    def to_sql(self, product):
+        return self.verb
+
+
+COMMIT, ROLLBACK = End("COMMIT"), End("ROLLBACK")
+
+
+class Client(NamedTuple):
+    """A transaction if its last operation is an `End`, and otherwise statements in autocommit mode."""
+
+    isolation: str
+    operations: tuple
+
+    @property
+    def is_autocommit(self):
+        return not isinstance(self.operations[-1], End)
+
+
+def generate_operation(random):
+    # Rows 1 and 2 exist, and 3 is the next id.
+    condition = random.choice([*CONDITIONS, "TRUE", "id = 1", "id = 1", "id = 2"])
+    kind = random.choices(["read", "lock", "update", "delete", "insert"], [3, 2, 4, 1.5, 3])[0]
+    if kind == "read":
+        return Select(random.choice([condition, "TRUE"]), random.choice(["", "", "", "LIMIT 1"]))
+    if kind == "lock":
+        return Select(condition, random.choice([suffix for suffix in SUFFIXES if "FOR" in suffix]))
+    if kind == "update":
+        return Update(
+            random.choice([*["v = v + 1"] * 4, "v = 1", "v = 2", "name = 10", "name = 30"]), condition
+        )
+    if kind == "delete":
+        return Delete(condition)
+    id_, name = random.choice([None, None, None, 1, 3]), random.choice([None, 10, 30, 30])
+    return Insert(id_, name, random.choice([1, 2]), random.choice([None, None, "ignore", "v = v + 1"]))
+
+
+def generate_program(product, seed):
+    """Return two or three clients. In most programs, they have one level."""
+    random = Random(f"{product} {seed}")
+    level = LEVELS[product][seed % len(LEVELS[product])]
+    clients = []
+    for size in random.choice([(2, 2), (2, 2), (2, 2), (3, 2), (3, 1), (1, 1, 0), (2, 1, 0), (3, 0)]):
+        operations = [generate_operation(random) for _ in range(size or 1)]
+        if size:
+            operations.append(random.choice([COMMIT] * 5 + [ROLLBACK]))
+        clients.append(
+            Client(level if random.random() < 0.9 else random.choice(LEVELS[product]), tuple(operations))
+        )
+    return tuple(clients)
+
+
+def generate_skewed_program(seed):
+    """Return three serializable clients that read one row and write another, as few other programs do."""
+    random = Random(seed)
+    conditions = ["id = 1", "id = 2", "id = 1", "id = 2", "v = 3", "TRUE"]
+
+    def read():
+        return Select(random.choice(conditions))
+
+    def write():
+        return random.choice(
+            [Update("v = v + 1", "id = 1"), Update("v = v + 1", "id = 2"), Insert(3, None, 3)]
+        )
+
+    second = random.choice([(write(),), (read(), write(), COMMIT)])
+    third = random.choice([(read(),), (Select(),), (write(),)])
+    return tuple(Client("serializable", one) for one in ((read(), write(), COMMIT), second, third))
+
+
+def describe(product, program):
+    return "\n".join(
+        f"{client.isolation}: {'; '.join(operation.to_sql(product) for operation in client.operations)}"
+        for client in program
+    )
+
+
+def to_plain(result):
+    """Return a result of the model in the form that `sql_servers.py` gives those of a server."""
+    if isinstance(result, Row):
+        return (tuple(result[column] for column in COLUMNS),)
+    if isinstance(result, list | tuple):
+        return tuple(sorted((to_plain(row)[0] for row in result), key=repr))
+    return () if result is None else result
+
+
+class _Builder(sql._Statements):
+    def _submit(self, statement):
+        return statement
+
+    def commit(self):
+        return Statement("COMMIT")
+
+    def rollback(self):
+        return Statement("ROLLBACK")
+
+
+def _list_branches(engine_class, state, statement):
+    """Yield the engine after a statement for each way to choose, and the freedoms that it has used."""
+
+    class Replaying(engine_class):
+        def choose(self, options):
+            if len(options) == 1:
+                return options[0]
+            if len(used) == len(picks):
+                pending.extend([*picks, index] for index in range(1, len(options)))
+                picks.append(0)
+            used.append(_name_freedom(str(options[0])))
+            return options[picks[len(used) - 1]]
+
+    pending = [[]]
+    while pending:
+        picks, used = pending.pop(), []
+        engine = Replaying(*state)
+        engine.execute(statement)
+        yield engine, frozenset(used)
+
+
+def _name_freedom(option):
+    names = {"victim": "deadlock victim", "SSI": "SSI", "first": "order of waiters"}
+    return next((name for word, name in names.items() if word in option), "plan")
+
+
+def list_outcomes(engine_class, program, order=None):
+    """Return the outcomes of all schedules, each with the fewest freedoms of the product that lead to it.
+
+    An outcome is the results of each client, and the final rows. This steps the engine, which is much faster
+    than a search. With `order`, the next statement is that of its first client that does not wait.
+    """
+    rows = tuple(Row(freeze_columns(dict(zip(COLUMNS, values, strict=True)))) for values in SEED)
+    start = ((Table("t", (("name",),), rows, len(rows)),), ()), ((),) * len(program), frozenset(), order
+    outcomes, seen, pending = defaultdict(list), {start}, [start]
+    while pending:
+        state, results, freedoms, order = pending.pop()
+        waiting = {
+            session.connection.number for session in engine_class(*state).sessions if session.statement
+        }
+        ready = [
+            number
+            for number, client in enumerate(program)
+            if number not in waiting and len(results[number]) < len(client.operations)
+        ]
+        if not ready:
+            assert not state[1], "a transaction waits forever"
+            outcomes[results, to_plain(state[0][0].rows)].append(freedoms)
+        elif order is not None:
+            index = next(index for index, number in enumerate(order) if number in ready)
+            ready, order = [order[index]], order[:index] + order[index + 1 :]
+        for number in ready:
+            client = program[number]
+            statement = replace(
+                client.operations[len(results[number])].call(_Builder()),
+                connection=Connection(Caller(None), number),
+                isolation=client.isolation,
+                is_autocommit=client.is_autocommit,
+            )
+            for engine, used in _list_branches(engine_class, state, statement):
+                after = list(results)
+                for ended, reply in engine.replies:
+                    after[ended.connection.number] += (
+                        reply.error.__name__ if reply.error else to_plain(reply.result),
+                    )
+                successor = engine.freeze(), tuple(after), freedoms | used, order
+                if successor not in seen:
+                    seen.add(successor)
+                    pending.append(successor)
+    return {outcome: min(ways, key=lambda way: (len(way), sorted(way))) for outcome, ways in outcomes.items()}
+
+
+def explore_outcomes(product, program):
+    """Return the outcomes that a search of the service finds."""
+
+    class Runner(Node):
+        results: tuple = var(())
+
+    class Program(Model):
+        outcome: tuple = var(())
+
+        def setup(self):
+            [self.db] = self.make(SERVICES[product], 1, "db")
+            self.db.isolation = next((one.isolation for one in program if one.is_autocommit), "serializable")
+            self.db.create_table("t", unique=["name"])
+            for _, name, v in SEED:
+                self.db.insert("t", name=name, v=v)
+            self.runners = self.make(Runner, len(program), "c")
+
+        @process
+        def run(self, c: Runner):
+            number = self.runners.index(c)
+            target = (
+                self.db if program[number].is_autocommit else self.db.transaction(program[number].isolation)
+            )
+            for index in range(len(program[number].operations)):
+                try:
+                    result = to_plain((yield from program[number].operations[index].call(target)))
+                except sql.SqlError as error:
+                    result = error.__class__.__name__
+                c.results += (result,)
+
+        @action
+        def finish(self):
+            require(all(at("done", self.run, c) for c in self.runners) and not self.outcome)
+            self.outcome = tuple(c.results for c in self.runners), to_plain(self.db.rows("t"))
+
+        @always
+        def has_unique_ids(self):
+            return len({row.id for row in self.db.rows("t")}) == len(self.db.rows("t"))
+
+    result = explore(Program())
+    assert result.verdict is Verdict.HOLDS, result
+    graph = result.to_networkx()
+    return {literal_eval(graph.nodes[n]["variables"]["outcome"]) for n in graph if not graph.out_degree(n)}

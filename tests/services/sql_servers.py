@@ -1,0 +1,206 @@
+"""Runs the programs of `sql_programs.py` on real servers, in all schedules.
+
+`Server` sends one statement at a time, and waits until each is answered or blocked. `@interleavings` finds
+the same outcomes, but takes over ten times as long.
+"""
+
+import re
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial
+from graphlib import CycleError, TopologicalSorter
+from urllib.parse import urlsplit
+
+import psycopg
+import pymysql
+
+from dscheck.recording.systems.databases.mariadb import MariaDB
+from dscheck.recording.systems.databases.postgres import Postgres
+from dscheck.testing import concurrently, database, interleavings
+from dscheck.testing.summaries import collect_summaries
+from services.sql_programs import SEED
+
+_ERRORS = {
+    "23505": "UniqueViolation",
+    "40001": "SerializationFailure",
+    "40P01": "Deadlock",
+    "55P03": "LockNotAvailable",
+    "25P02": "TransactionAborted",
+    1020: "SerializationFailure",
+    1062: "UniqueViolation",
+    1205: "LockNotAvailable",
+    1213: "Deadlock",
+}
+_SETTINGS = {
+    Postgres: {"deadlock_timeout": "10ms", "fsync": "off", "autovacuum": "off"},
+    MariaDB: {"innodb-flush-log-at-trx-commit": "0", "innodb-file-per-table": "OFF"},
+}
+_POLL_SECONDS = 0.001
+
+
+def connect(product, url):
+    if product == "postgres":
+        return psycopg.connect(url, autocommit=True, prepare_threshold=None)
+    parts = urlsplit(url)
+    login = {"user": parts.username, "password": parts.password or "", "database": parts.path[1:] or None}
+    options = {"autocommit": True, "ssl_disabled": True, "client_flag": pymysql.constants.CLIENT.FOUND_ROWS}
+    return pymysql.connect(host=parts.hostname, port=parts.port, **login, **options)
+
+
+def execute(connection, text):
+    """Return the rows, the count of changed rows, or the name of the error."""
+    with connection.cursor() as cursor:
+        try:
+            cursor.execute(text)
+        except psycopg.Error as error:
+            return _ERRORS[error.sqlstate]
+        except pymysql.Error as error:
+            return _ERRORS[error.args[0]]
+        if text.startswith("BEGIN;"):
+            cursor.nextset()
+        if cursor.description:
+            return tuple(sorted(map(tuple, cursor.fetchall()), key=repr))
+        return cursor.rowcount if "UPDATE t" in text or "DELETE" in text else ()
+
+
+def _create_table(product, connection):
+    key = "serial" if product == "postgres" else "int AUTO_INCREMENT"
+    execute(connection, f"CREATE TABLE t (id {key} PRIMARY KEY, name int UNIQUE, v int)")
+
+
+def _fill_table(product, connection):
+    if product == "postgres":
+        execute(connection, f"DELETE FROM t; SELECT setval('t_id_seq', {len(SEED)})")
+    else:
+        execute(connection, "TRUNCATE t")
+    execute(connection, f"INSERT INTO t VALUES {', '.join(map(str, SEED))}")
+
+
+def _prepare(product, connection, client):
+    """Return the requests of a client. A BEGIN is none of its own, which would add useless schedules."""
+    texts = [operation.to_sql(product) for operation in client.operations]
+    if product == "postgres":
+        execute(connection, f"SET default_transaction_isolation = '{client.isolation}'")
+        return texts if client.is_autocommit else [f"BEGIN; {texts[0]}", *texts[1:]]
+    execute(connection, f"SET SESSION TRANSACTION ISOLATION LEVEL {client.isolation}")
+    execute(connection, f"SET SESSION innodb_snapshot_isolation = {product == 'mariadb-snapshot'}")
+    connection.autocommit(client.is_autocommit)
+    return texts
+
+
+@contextmanager
+def start_server(product):
+    system = Postgres if product == "postgres" else MariaDB
+    with system.started(settings=_SETTINGS[system]) as started, ExitStack() as stack:
+        pool = stack.enter_context(ThreadPoolExecutor(3))
+        yield Server(
+            product, pool, [stack.enter_context(closing(connect(product, started.url))) for _ in range(4)]
+        )
+
+
+class Server:
+    def __init__(self, product, pool, connections):
+        self.product, self._pool = product, pool
+        self.admin, *self.connections = connections
+        self.schedules = 0
+        if product != "postgres":
+            for connection in connections:
+                execute(connection, "CREATE DATABASE IF NOT EXISTS programs")
+                connection.select_db("programs")
+        _create_table(product, self.admin)
+
+    def list_outcomes(self, program, order=None):
+        """As `sql_programs.list_outcomes`."""
+        if self.product == "postgres":
+            execute(self.admin, "TRUNCATE t")
+        requests = [_prepare(self.product, *pair) for pair in zip(self.connections, program, strict=False)]
+        if order is not None:
+            order = list(order)
+            return {self._run(requests, lambda ready: order.pop(min(map(order.index, ready))))}
+        outcomes, pending = set(), [[]]
+        while pending:
+            outcomes.add(self._run(requests, partial(_pick, pending.pop(), [], pending)))
+        return outcomes
+
+    def _run(self, requests, pick):
+        self.schedules += 1
+        _fill_table(self.product, self.admin)
+        futures = [[] for _ in requests]
+        while True:
+            waiting = self._settle({number: sent[-1] for number, sent in enumerate(futures) if sent})
+            ready = [
+                n for n, texts in enumerate(requests) if n not in waiting and len(futures[n]) < len(texts)
+            ]
+            if not ready:
+                results = tuple(tuple(future.result() for future in sent) for sent in futures)
+                return results, execute(self.admin, "SELECT id, name, v FROM t")
+            n = pick(ready)
+            futures[n].append(self._pool.submit(execute, self.connections[n], requests[n][len(futures[n])]))
+
+    def _settle(self, futures):
+        """Wait until each request is answered or blocked, and return the clients that are blocked."""
+        while True:
+            unanswered = wait(futures.values(), _POLL_SECONDS).not_done
+            waiting = [number for number, future in futures.items() if future in unanswered]
+            if not waiting or self._are_blocked([self.connections[number] for number in waiting]):
+                return waiting
+
+    def _are_blocked(self, connections):
+        """Return False during a deadlock, which the server is about to break."""
+        if self.product == "postgres":
+            pids = [connection.info.backend_pid for connection in connections]
+            blockers = dict(
+                execute(self.admin, f"SELECT pid, pg_blocking_pids(pid) FROM unnest(ARRAY{pids}) pid")
+            )
+            try:
+                TopologicalSorter(blockers).prepare()
+            except CycleError:
+                return False
+            return all(blockers.values())
+        # A waiter is listed before the search for a deadlock, and is counted until its thread has woken up.
+        for _ in connections:
+            [(_, count)] = execute(self.admin, "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'")
+            if int(count) != len(connections):
+                return False
+            [(_, _, status)] = execute(self.admin, "SHOW ENGINE INNODB STATUS")
+            listed = re.findall(
+                r"(?m)^LOCK WAIT .*\n\w+ thread id (\d+)", status.partition("\nTRANSACTIONS\n")[2]
+            )
+            if set(map(int, listed)) != {connection.thread_id() for connection in connections}:
+                return False
+        return True
+
+
+def _pick(prefix, taken, pending, ready):
+    """Follow the prefix of a schedule. Beyond it, take the first client, and keep the others for later."""
+    if len(taken) < len(prefix) and prefix[len(taken)] in ready:
+        taken.append(prefix[len(taken)])
+    else:
+        pending.extend([*taken, other] for other in ready[1:])
+        taken.append(ready[0])
+    return taken[-1]
+
+
+def list_interleaved_outcomes(product, program):
+    """Return the outcomes that `@interleavings` finds, on a server of its own."""
+    outcomes = set()
+    with database(product) as db, ExitStack() as stack:
+        admin, *connections = (stack.enter_context(closing(connect(product, db.url))) for _ in range(4))
+        _create_table(product, admin)
+        _fill_table(product, admin)
+        handlers = [
+            partial(_execute_all, connection, _prepare(product, connection, client))
+            for connection, client in zip(connections, program, strict=False)
+        ]
+
+        @interleavings(db, compare=False, preemptions=99)
+        def run_schedule():
+            outcomes.add((tuple(concurrently(*handlers)), execute(admin, "SELECT id, name, v FROM t")))
+
+        with collect_summaries():
+            run_schedule()
+    return outcomes
+
+
+def _execute_all(connection, texts):
+    return tuple(execute(connection, text) for text in texts)
