@@ -1,6 +1,7 @@
 """The documented behaviours of `Queue`, and designs that use it."""
 
 import asyncio
+import re
 from ast import literal_eval
 from contextlib import suppress
 
@@ -46,8 +47,8 @@ def list_ends(script, *arguments, **options):
     return {
         (
             literal_eval(end["w1.result"]),
-            end["queue1._entries"].count("Entry("),
-            "".join(literal_eval(end["queue1._dead_letters"])),
+            len(re.findall(r"state='(ready|hidden)'", end["queue1._entries"])),
+            "".join(re.findall(r"body='(\w)', deliveries=None, state='dead'", end["queue1._entries"])),
         )
         for end in ends
     }
@@ -61,7 +62,11 @@ async def take_two(queue):
 
 @pytest.mark.parametrize(
     ("order", "results"),
-    [("any", [("a", "b"), ("b", "a")]), ("fifo", [("a", "b")]), ("strict", [("a", None)])],
+    [
+        ("any", [("a", "b"), ("b", "a"), ("a", None), ("b", None)]),
+        ("fifo", [("a", "b")]),
+        ("strict", [("a", None)]),
+    ],
 )
 def test_order_of_first_deliveries(order, results):
     assert list_ends(take_two, "ab", order=order) == {(result, 1, "") for result in results}
@@ -104,6 +109,15 @@ def test_a_stale_ack_may_be_ignored(ignores, left):
 
     ends = list_ends(script, timeouts=1, ignores_stale_acks=ignores)
     assert ends == {(2, count, "") for count in left}
+
+
+def test_a_stale_ack_may_delete_a_dead_letter():
+    async def script(queue):
+        first, second = await queue.receive(), await queue.receive()
+        await queue.reject(second)
+        await queue.ack(first)
+
+    assert list_ends(script, timeouts=1) == {(None, 0, "a"), (None, 0, "")}
 
 
 def test_a_crash_of_the_consumer_or_the_queue_leads_to_a_redelivery():
@@ -233,12 +247,13 @@ class Poison(Model):
 
     def setup(self):
         self.jobs, self.failed = self.make(Queue, 2, "queue")
-        self.jobs.order = "strict"
+        self.make(Worker, 2, "w")
+        self.jobs.order, self.jobs.timeouts = "strict", 0
         self.jobs.publish("poison")
         self.jobs.publish("good")
 
     @process
-    def work(self):
+    def work(self, w: Worker):
         while True:
             message = yield from self.jobs.receive()
             if message.body == "good":

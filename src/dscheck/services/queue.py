@@ -56,11 +56,11 @@ class Delivery:
 
 
 class Entry(NamedTuple):
-    """A message in the queue."""
+    """A message in the queue, or a dead letter."""
 
     body: Any
     deliveries: int | None = 0
-    is_ready: bool = True
+    state: Literal["ready", "hidden", "dead"] = "ready"
     receipts: tuple[Receipt, ...] = ()
     """Those of its deliveries that may still be acknowledged, including stale ones."""
 
@@ -89,7 +89,8 @@ class Queue(Node):
 
     After a visibility timeout or a crash of the queue, the delivery is *stale*. Its `ack`, `nack` or `reject`
     may or may not take effect, and reports neither. So even an acknowledged message may be delivered again,
-    as it may when RabbitMQ loses an unconfirmed `ack` or SQS keeps a copy.
+    as it may when RabbitMQ loses an unconfirmed `ack` or SQS keeps a copy. As in beanstalkd, a stale `ack`
+    may also delete the message from the dead letters.
     A `publish` that is repeated after a TimeoutError may add the message twice.
 
     It leaves out exchanges, priorities, delays, expiry, limits on length and prefetch, deduplication,
@@ -117,7 +118,6 @@ class Queue(Node):
     count_limit: int = 4
 
     _entries: tuple[Entry, ...] = var(())
-    _dead_letters: tuple[Any, ...] = var(())
     _timeouts_so_far: int = var(0)
     _receipts: dict[Receipt, Literal["open", "retired"]] = var({})
     """The receipts in use. The consumer of an open one waits for a message, or works on it. A retired one is
@@ -128,17 +128,17 @@ class Queue(Node):
     @property
     def messages(self) -> list[Any]:
         """The bodies of the messages in the queue, oldest first, whether ready or not."""
-        return [entry.body for entry in self._entries]
+        return [entry.body for entry in self._entries if entry.state != "dead"]
 
     @property
     def ready(self) -> list[Any]:
         """The bodies of those that wait for a consumer."""
-        return [entry.body for entry in self._entries if entry.is_ready]
+        return [entry.body for entry in self._entries if entry.state == "ready"]
 
     @property
     def dead_letters(self) -> list[Any]:
         """The bodies of the messages that were rejected or have reached `max_deliveries`."""
-        return list(self._dead_letters)
+        return [entry.body for entry in self._entries if entry.state == "dead"]
 
     @remote
     def publish(self, body: Any) -> None:
@@ -146,7 +146,11 @@ class Queue(Node):
         self._entries += (Entry(body),)
 
     def receive(self, *, wait: bool = True) -> Steps[Any]:
-        """Wait for a message, and return its `Delivery`. With `wait=False`, return None if none is ready."""
+        """Wait for a message, and return its `Delivery`.
+
+        With `wait=False`, return None if none is ready. If the order is "any", that may also happen although
+        one is, as with short polling in SQS.
+        """
         receipt = self._open_receipt()
         try:
             delivery = yield from (self._receive(receipt) if wait else self._receive(receipt, wait=False))
@@ -219,7 +223,7 @@ class Queue(Node):
         index = self._find(receipt)  # only a late request of a cancelled call can have taken a message
         if index is None:
             candidates = self._list_candidates()
-            if not candidates and not wait:
+            if not wait and (not candidates or (self.order == "any" and choose((False, True)))):
                 return None
             index = self._pick(candidates)
             self._deliver(index, receipt)
@@ -230,6 +234,7 @@ class Queue(Node):
     def _ack(self, message: Delivery) -> None:
         if (index := self._revoke(message)) is not None:
             self._replace(index)
+            self._delay_next()
 
     @remote
     def _nack(self, message: Delivery) -> None:
@@ -239,6 +244,7 @@ class Queue(Node):
     def _reject(self, message: Delivery) -> None:
         if (index := self._revoke(message)) is not None:
             self._move_to_dead_letters(index)
+            self._delay_next()
 
     @action(fair=False)
     def time_out(self) -> None:
@@ -252,7 +258,7 @@ class Queue(Node):
     @action
     def requeue(self) -> None:
         """Make a message ready that no consumer holds any longer, or move it to the dead letters."""
-        hidden = [index for index, entry in enumerate(self._entries) if not entry.is_ready]
+        hidden = [index for index, entry in enumerate(self._entries) if entry.state == "hidden"]
         self._put_back(self._pick([index for index in hidden if not self._is_held(self._entries[index])]))
 
     def _put_back(self, index: int) -> None:
@@ -262,19 +268,26 @@ class Queue(Node):
             self._move_to_dead_letters(index)
             print(f"{entry.body!r} has reached max_deliveries, and is a dead letter")
         else:
-            self._replace(index, entry._replace(is_ready=True))
-            print(f"{entry.body!r} is ready again")
+            self._replace(index, entry._replace(state="ready"))
+            print(f"{entry.body!r} is ready for delivery")
 
     def _list_candidates(self) -> list[int]:
         """Return the indices of the messages that may be delivered next."""
-        ready = [index for index, entry in enumerate(self._entries) if entry.is_ready]
+        ready = [index for index, entry in enumerate(self._entries) if entry.state == "ready"]
         if self.order == "any":
             return ready
         if self.order == "fifo":
             return ready[:1]
         if self.order == "strict":
-            return [0] if 0 in ready else []
+            living = [index for index, entry in enumerate(self._entries) if entry.state != "dead"]
+            return [index for index in living[:1] if index in ready]
         raise ModelError(f'{self}.order: {self.order!r} is unknown; write "any", "fifo" or "strict"')
+
+    def _delay_next(self) -> None:
+        """Let `requeue` release the next message of a strict queue, so that waiting workers count as idle."""
+        if self.order == "strict":
+            for index in self._list_candidates():
+                self._replace(index, self._entries[index]._replace(state="hidden"))
 
     def _deliver(self, index: int, receipt: Receipt) -> None:
         if self.max_deliveries is not None and self.max_deliveries < 1:
@@ -287,7 +300,7 @@ class Queue(Node):
         if self._is_open(receipt):  # otherwise the request is late, and no consumer gets the message
             receipts += (receipt,)
             self._current[receipt] = None
-        self._replace(index, Entry(body, deliveries, False, receipts))
+        self._replace(index, Entry(body, deliveries, "hidden", receipts))
 
     def _is_held(self, entry: Entry) -> bool:
         return any(
@@ -314,8 +327,7 @@ class Queue(Node):
             self._current.pop(receipt, None)
 
     def _move_to_dead_letters(self, index: int) -> None:
-        self._dead_letters += (self._entries[index].body,)
-        self._replace(index)
+        self._replace(index, self._entries[index]._replace(deliveries=None, state="dead"))
 
     def _replace(self, index: int, *entries: Entry) -> None:
         self._entries = (*self._entries[:index], *entries, *self._entries[index + 1 :])
