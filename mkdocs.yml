@@ -96,6 +96,7 @@ nav:
       - Tutorials:
           - tutorial/first-model.md
           - tutorial/first-process.md
+          - tutorial/first-service.md
           - tutorial/first-history.md
           - tutorial/first-application.md
           - tutorial/first-server.md
@@ -186,6 +187,7 @@ nav:
       - reference/glossary.md
       - Models:
           - reference/notation.md
+          - reference/services.md
           - reference/model-limits.md
           - reference/itf.md
           - reference/catalogue-revisions.md

@@ -1,8 +1,8 @@
 """A model checker and history checker for distributed systems.
 
 The public interface is the `__all__` of this package, and of `dscheck.models`, `dscheck.recording`,
-`dscheck.specifications` and `dscheck.testing`; docs/reference/python.md lists it. All other modules are
-internal, and CONTRIBUTING.md describes their layout.
+`dscheck.services`, `dscheck.specifications` and `dscheck.testing`; docs/reference/python.md lists it. All
+other modules are internal, and CONTRIBUTING.md describes their layout.
 """
 
 from typing import TYPE_CHECKING

@@ -20,6 +20,7 @@ PUBLIC_MODULES = (
     "dscheck",
     "dscheck.models",
     "dscheck.recording",
+    "dscheck.services",
     "dscheck.specifications",
     "dscheck.testing",
 )

@@ -229,8 +229,8 @@ def list_public_names() -> set[tuple[str, str]]:
 
 
 def test_reference_has_every_public_name_and_no_other() -> None:
-    """The site renders their docstrings, in the order of this page."""
-    text = (ROOT / "docs/reference/python.md").read_text("utf-8")
+    """The site renders their docstrings, in the order of these pages."""
+    text = "".join((ROOT / f"docs/reference/{page}.md").read_text("utf-8") for page in ("python", "services"))
     assert set(re.findall(r"^::: ([\w.]+)\.(\w+)$", text, re.MULTILINE)) == list_public_names()
 
 

@@ -301,7 +301,7 @@ class Log(Node):
 
     def _list_rebalances(self) -> list[tuple[str, tuple[Consumer, ...]]]:
         """Return each group that can rebalance, with each choice of consumers to admit."""
-        rebalances = []
+        rebalances: list[tuple[str, tuple[Consumer, ...]]] = []
         for group, of_group in groupby(self._members, lambda member: member.consumer.group):
             members = list(of_group)
             alive = [member for member in members if not member.has_crashed]

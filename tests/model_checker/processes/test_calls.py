@@ -46,6 +46,10 @@ class Store(Node):
         return self.items
 
     @remote
+    def send(self, *_):
+        raise AssertionError("a late request needs the method of Node that this one hides")
+
+    @remote
     def take(self):
         require(self.items)
         return self.items.pop()

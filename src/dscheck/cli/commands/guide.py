@@ -73,9 +73,20 @@ def _format_link(link: re.Match[str]) -> str:
 
 
 def _describe_python_name(directive: re.Match[str]) -> str:
+    """Describe a name, and the methods and properties among the members that the directive lists."""
     value = pydoc.locate(directive[1])
+    listed = re.search(r"\bmembers: \[(.*)\]", directive[0])
+    members = {name: getattr(value, name, None) for name in (listed[1].split(", ") if listed else ())}
+    parts = [_describe_object(f"#### {directive[1]}", value)]
+    for name, member in members.items():
+        if inspect.isroutine(member) or isinstance(member, property):
+            parts.append(_describe_object(f"##### {name}", member))
+    return "\n".join(parts)
+
+
+def _describe_object(heading: str, value: object) -> str:
     signature = inspect.signature(value) if inspect.isroutine(value) else ""
-    return f"#### {directive[1]}{signature}\n\n{inspect.getdoc(value) or 'A constant or type alias.'}\n"
+    return f"{heading}{signature}\n\n{inspect.getdoc(value) or 'A constant or type alias.'}\n"
 
 
 def _list_fields(schema: dict[str, Any], path: str) -> Iterator[str]:

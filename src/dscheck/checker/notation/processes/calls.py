@@ -313,14 +313,15 @@ def _choose_fault(node: Node) -> Fault:
 
 
 def _send_late(node: Node, request: Request) -> None:
+    """A node may have a remote method that is also named `send`."""
     scope = _get_scope()
     assert scope is not None
     origin = Caller(scope.node, _count_crashes(scope.node))
     number = require_run(node).read(node.layout.budgets["lose"])
     if scope.node is None:
-        node.send(node, AnonymousLateRequest(request=request, origin=origin, number=number))
+        Node.send(node, node, AnonymousLateRequest(request=request, origin=origin, number=number))
     else:
-        scope.node.send(node, LateRequest(request=request, origin=origin, number=number))
+        Node.send(scope.node, node, LateRequest(request=request, origin=origin, number=number))
 
 
 _LATE_HANDLER: Final = """
