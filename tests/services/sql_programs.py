@@ -193,6 +193,23 @@ def generate_skewed_program(seed):
     return tuple(Client("serializable", one) for one in ((read(), write(), COMMIT), second, third))
 
 
+def generate_contended_program(product, seed):
+    """Return three clients that use one key, so that two can wait at once."""
+    random = Random(f"{product} {seed}")
+    level = random.choice(LEVELS[product])
+    id_, name = random.choice([(1, 10), (3, 30)])
+
+    def generate():
+        condition = random.choice([f"id = {id_}", f"name = {name}"])
+        key = random.choice([(id_, None), (None, name), (id_, name)])
+        inserts = [Insert(*key, 1, on_conflict) for on_conflict in (None, "ignore", "v = v + 1")]
+        selects = [Select(condition, suffix) for suffix in ("FOR UPDATE", "FOR SHARE")]
+        return random.choice([*inserts, *selects, Update("v = v + 1", condition), Delete(condition)])
+
+    first = generate(), generate(), random.choice([COMMIT, ROLLBACK])
+    return tuple(Client(level, operations) for operations in (first, (generate(),), (generate(),)))
+
+
 def describe(product, program):
     return "\n".join(
         f"{client.isolation}: {'; '.join(operation.to_sql(product) for operation in client.operations)}"

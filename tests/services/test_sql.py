@@ -14,6 +14,7 @@ from dscheck import (
     Verdict,
     action,
     always,
+    at,
     budget,
     eventually,
     explore,
@@ -127,6 +128,24 @@ def test_gap_locks_let_two_inserts_of_a_missing_row_deadlock():
     client = Select("id = 3", "FOR UPDATE"), Insert(3, None, 1), COMMIT
     for level, error in (("repeatable read", "Deadlock"), ("read committed", "UniqueViolation")):
         assert all(error in a + b for a, b in run_in_order("mariadb", level, "010101", client, client))
+
+
+@pytest.mark.parametrize("level", ["read committed", "repeatable read"])
+@pytest.mark.parametrize(
+    "operation",
+    [Update(ADD, "id = 1"), Update(ADD, "name = 10"), Update(ADD, "TRUE"), Insert(1, None, 1, ADD)],
+    ids=str,
+)
+def test_those_that_queue_for_one_row_do_not_deadlock(level, operation):
+    client = operation, operation, COMMIT
+    assert "Deadlock" not in str(run_in_order("mariadb", level, "012001122", client, client, client))
+
+
+def test_two_inserts_may_deadlock_if_their_duplicate_is_rolled_back():
+    insert = Insert(3, None, 1)
+    for end, is_possible in ((ROLLBACK, True), (COMMIT, False)):
+        results = run_in_order("mariadb", "read committed", "0120", (insert, end), (insert,), (insert,))
+        assert ("Deadlock" in str(results)) == is_possible
 
 
 @pytest.mark.exhaustive
@@ -263,6 +282,28 @@ def test_a_crash_of_either_side_ends_the_transaction_and_frees_its_locks():
                     app.result = "lost"
 
     assert list_endings(Crashing) == {"('ok', 1)", "('ok', 2)", "('lost', 0)", "('lost', 1)"}
+
+
+@pytest.mark.exhaustive
+def test_a_retry_is_not_blocked_forever_by_an_abandoned_transaction():
+    class Retrying(Base):
+        product = MariaDB
+        crashes: int = budget("crash", 1)
+        losses: int = budget("lose", 1)
+
+        @process
+        async def run(self, app: App):
+            while True:
+                with suppress(ConnectionLost, TimeoutError):
+                    async with self.db.transaction() as tx:
+                        await tx.update("t", {"v": 1}, where=lambda row: row.v < 1)
+                    return
+
+        @eventually
+        def ends(self):
+            return at("done", self.run, self.app)
+
+    assert explore(Retrying(), strict=True).verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow

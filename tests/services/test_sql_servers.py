@@ -49,6 +49,9 @@ def list_programs(product):
     seeded = ((seed, sql_programs.generate_program(product, seed)) for seed in count(FIRST_SEED))
     kept = (one for seed, one in seeded if seed % 11 == 0 or len(list_outcomes(ENGINES[product], one)) > 2)
     programs = list(islice(kept, PROGRAMS))
+    programs += [
+        sql_programs.generate_contended_program(product, FIRST_SEED + n) for n in range(PROGRAMS // 3)
+    ]
     if product == "postgres":
         programs += [sql_programs.generate_skewed_program(FIRST_SEED + n) for n in range(PROGRAMS // 10)]
     return programs
@@ -99,7 +102,7 @@ class HasNoGapLocks(InnoDbEngine):
 
 
 class HasOnlyCertainLocks(InnoDbEngine):
-    def choose_holder(self, sessions):
+    def choose_holders(self, sessions):
         return []
 
 

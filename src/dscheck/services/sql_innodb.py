@@ -9,6 +9,7 @@ on.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from itertools import combinations
 from typing import Any, NamedTuple
 
 from dscheck.services.sql_engine import (
@@ -50,7 +51,8 @@ class _Gap(NamedTuple):
 @dataclass
 class _Session(Session):
     possible_locks: frozenset[Lock] = frozenset()
-    """These include its requests, behind which later ones may have to queue."""
+    request: Lock | None = None
+    """The lock for which its statement waits."""
     gaps: tuple[_Gap, ...] = ()
     cursor: Key | None = None
     """The row that the statement's scan has reached."""
@@ -70,6 +72,10 @@ class _Session(Session):
                 _Gap(self.cursor.table, True, self.statement.condition, self.cursor.values[0]),
             )
         return self.gaps
+
+
+def _covers(held: frozenset[Lock], lock: Lock) -> bool:
+    return lock in held or Lock(lock.key, "UPDATE") in held
 
 
 class InnoDbEngine(Engine):
@@ -181,7 +187,7 @@ class InnoDbEngine(Engine):
             self._apply(session, statement, row)
         elif not is_semi_consistent:
             self._wait(session, lock, is_certain=statement.condition.matches(uncommitted))
-            if session.locks_gaps:
+            if session.locks_gaps and not self.list_holders(session, lock):
                 session.possible_locks |= {lock}
 
     def _require_unchanged(self, session: _Session, key: Key, *, is_certain: bool) -> None:
@@ -270,26 +276,56 @@ class InnoDbEngine(Engine):
 
     def _wait(self, session: _Session, lock: Lock, *, is_certain: bool = True) -> None:
         """Raise `Blocked` unless the lock is free. `is_certain` is whether every plan requests it."""
-        if lock in session.locks or lock._replace(mode="UPDATE") in session.locks:
+        if _covers(session.locks, lock):
             return
         holders = self.list_holders(session, lock)
         if not (holders and is_certain):
-            others = self.list_others(session)
-            holders = self.choose_holder(
-                [one for one in others if conflicts(lock, one.locks | one.possible_locks)]
-            )
-        if not holders:
-            self._require_unchanged(
-                session, lock.key, is_certain=is_certain and bool(self.committed.get(lock.key))
-            )
-            return
-        assert session.statement
-        if not session.statement.if_locked:
-            session.possible_locks |= {lock}
-            # If the entry is removed meanwhile, the request becomes a gap lock.
-            if not lock.key.is_primary or lock.mode == "SHARE" or session.statement.verb == "INSERT":
-                session.add_gap(_Gap(lock.key.table, lock.key.is_primary))
-        raise Blocked(holders)
+            holders = self.choose_holders(self._list_possible_holders(session, lock))
+        if holders:
+            assert session.statement
+            if not session.statement.if_locked:
+                self._end_request(session, unless=lock)
+                session.request = lock
+                if not lock.key.is_primary:  # the request includes the gap before the entry
+                    session.add_gap(_Gap(lock.key.table, is_primary=False))
+            raise Blocked(holders)
+        if session.request == lock:
+            self._end_request(session)
+        if is_certain:  # so the others have not taken it
+            modes = ("UPDATE", "SHARE") if lock.mode == "UPDATE" else ("UPDATE",)
+            for other in self.list_others(session):
+                other.possible_locks -= {Lock(lock.key, mode) for mode in modes}
+        self._require_unchanged(
+            session, lock.key, is_certain=is_certain and bool(self.committed.get(lock.key))
+        )
+
+    def _list_possible_holders(self, session: _Session, lock: Lock) -> list[Session]:
+        """A new request may also have to queue behind those that wait."""
+        is_new = session.request != lock and not _covers(session.possible_locks, lock)
+        holders = []
+        for other in self.list_others(session):
+            requests = {other.request} if is_new and other.request else set()
+            if conflicts(lock, other.locks | other.possible_locks | requests):
+                holders.append(other)
+        return holders
+
+    def _end_request(self, session: _Session, unless: Lock | None = None) -> None:
+        """A lock for which a statement has waited is kept, even if its row does not match."""
+        if session.request and session.request != unless:
+            session.possible_locks |= {session.request}
+            for gap in self._list_inherited_gaps(session):
+                session.add_gap(gap)
+            session.request = None
+
+    def _list_inherited_gaps(self, session: _Session) -> list[_Gap]:
+        """If a row is removed, the requests for it become gap locks, except some at the lower levels."""
+        request, statement = session.request, session.statement
+        if not (request and statement and request.key.is_primary) or self._read_uncommitted().get(
+            request.key
+        ):
+            return []
+        is_inherited = session.locks_gaps or request.mode == "SHARE" or statement.verb == "INSERT"
+        return [_Gap(request.key.table, is_primary=True)] if is_inherited else []
 
     def _wait_for_gaps(
         self, session: _Session, table: str, row: Row, *, is_primary: bool, old: Row | None = None
@@ -297,7 +333,8 @@ class InnoDbEngine(Engine):
         """An update waits only if it moves the row into a locked range."""
         certain, possible = [], []
         for other in self.list_others(session):
-            gaps = [gap for gap in other.list_gaps() if gap.table == table and gap.is_primary == is_primary]
+            gaps = [*other.list_gaps(), *self._list_inherited_gaps(other)]
+            gaps = [gap for gap in gaps if gap.table == table and gap.is_primary == is_primary]
             gaps = [gap for gap in gaps if gap.below is None or row.id < gap.below]
             if any(
                 gap.condition and gap.condition.matches(row) and not gap.condition.matches(old)
@@ -306,20 +343,22 @@ class InnoDbEngine(Engine):
                 certain.append(other)
             elif gaps and old is None:
                 possible.append(other)
-        if holders := certain or self.choose_holder(possible):
+        if holders := certain or self.choose_holders(possible):
             raise Blocked(holders)
 
-    def choose_holder(self, sessions: list[Session]) -> list[Session]:
-        """Return one of the sessions whose locks may be in the way, or none."""
-        options = {
-            f"the locks of {format_connection(one.connection)} are in the way": [one] for one in sessions
-        }
-        options = {"no lock is in the way": [], **options}
+    def choose_holders(self, sessions: list[Session]) -> list[Session]:
+        """Return any of the sessions whose locks may be in the way, or none."""
+        options: dict[str, list[Session]] = {"no lock is in the way": []}
+        for size in range(1, len(sessions) + 1):
+            for holders in combinations(sessions, size):
+                names = " and ".join(format_connection(holder.connection) for holder in holders)
+                options[f"the locks of {names} are in the way"] = list(holders)
         return options[self.choose(list(options))]
 
     # -- endings
 
     def finish(self, session: _Session, reply: Reply) -> None:
+        self._end_request(session)
         super().finish(session, reply)
         session.cursor = None
 
