@@ -5,6 +5,7 @@ from typing import Literal
 import pytest
 
 from dscheck import (
+    DscheckError,
     Message,
     Model,
     ModelError,
@@ -244,6 +245,8 @@ def test_a_bound_of_a_node_limits_the_search():
             self.make(Endless, 1, "e")
 
     assert explore(Bounded()).states == 3
+    with pytest.raises(DscheckError, match="has a @bound"):
+        explore(Bounded(), engine="symbolic", layers=False)
 
 
 def test_marks_that_a_node_cannot_have_or_has_lost_are_refused():

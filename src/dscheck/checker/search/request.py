@@ -242,8 +242,7 @@ def checks_deadlock(model: type[Model]) -> bool:
 
 def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
     """Validate the arguments of `explore`, and fill in the defaults that depend on the model or machine."""
-    method_kinds = {method.kind for method in declared_in(model)}
-    request = from_arguments(
+    return from_arguments(
         Request,
         arguments,
         deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
@@ -253,12 +252,6 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )
-    if request.layers is False and "bound" in method_kinds:
-        raise OptionError(
-            f"{model.__name__} has a @bound, which needs a breadth-first search; "
-            f"leave out {format_option('layers', 'False')}"
-        )
-    return request
 
 
 class DeferredModel(NamedTuple):

@@ -224,7 +224,9 @@ class FinishedSearch:
             is_complete=report.stop == "exhausted" and not report.pruned,
         )
         if self.system.model.layout.processes and not are_mistakes_skipped.get():
-            store, build_graph = self._get_store(report), partial(self._build_process_graph, report)
+            store = self._get_store(report)
+            is_small = report.stop in ("exhausted", "depth") and report.states <= process_graph.MAX_STATES
+            build_graph = partial(self._build_process_graph, report) if is_small else None
             mistakes = chain(stuck.find_stuck_processes(self.system, store, report, build_graph), mistakes)
         try:
             return tuple(dict.fromkeys(mistakes))
@@ -232,8 +234,6 @@ class FinishedSearch:
             return ("the search for mistakes in the model was interrupted",)
 
     def _build_process_graph(self, report: Report | SymbolicReport) -> process_graph.ProcessGraph | None:
-        if report.stop not in ("exhausted", "depth") or report.states > process_graph.MAX_STATES:
-            return None
         is_in_memory = self.request.disk is None and self.quotient is None
         if is_in_memory and self.search and isinstance(report, Report) and self._build_graph(report):
             return process_graph.ProcessGraph(self.system, self.search, report)

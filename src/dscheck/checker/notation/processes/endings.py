@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 _DONE: Final = frozenset(["done"])
-_LOGGING: Final = ("warning", "warn", "error", "exception", "critical", "log")
+_LOGGING: Final = ("warning", "warn", "error", "exception", "critical")
 _TAKING: Final = frozenset(("pop", "popleft", "popitem", "remove", "discard"))
 _PUTTING: Final = frozenset(("add", "append", "appendleft"))
 

@@ -1,8 +1,8 @@
 """Processes that wait forever. Every invariant may hold only because their remaining code never runs.
 
-A process is *stuck* in a terminal state unless it is done, down or idle (idleness.py). Other
-steps may keep every state from being terminal. So a process that polls forever is reported too, and so is a
-position that no step leaves.
+A process is *stuck* in a terminal state unless it is done, down or idle (idleness.py). Other steps may
+keep every state from being terminal. So a process that polls forever is reported too, and so is a position
+that no step leaves.
 """
 
 from __future__ import annotations
@@ -37,8 +37,9 @@ def find_stuck_processes(
     system: System,
     store: StateStore,
     report: Report | SymbolicReport,
-    build_graph: Callable[[], ProcessGraph | None],
+    build_graph: Callable[[], ProcessGraph | None] | None,
 ) -> Iterator[str]:
+    """`build_graph` is None if the search was too large or has not finished."""
     processes = system.model.layout.processes
     has_own_ends = not system.model.declared("ends")[0].is_implicit
     explained = set(processes.left_sites)
@@ -60,15 +61,15 @@ def _warn_of_runs(
     system: System,
     store: StateStore,
     report: Report | SymbolicReport,
-    build_graph: Callable[[], ProcessGraph | None],
+    build_graph: Callable[[], ProcessGraph | None] | None,
 ) -> Iterator[_Warning]:
     if isinstance(report, Report) and report.walks:
         if any(tree == system.trees("ends")[0] for tree, _ in report.reached):
             yield _Warning(f"a walk ends while a process still waits. {_advise()}")
         return
-    state, processes = _find_suspect_state(system, store, report), list(system.model.layout.processes)
-    may_poll = any(is_in_loop(paused) for _, paused in list_reached_values(system, store, processes))
-    if may_poll and (graph := build_graph()):
+    state = _find_suspect_state(system, store, report)
+    reached = list_reached_values(system, store, list(system.model.layout.processes))
+    if build_graph and any(is_in_loop(paused) for _, paused in reached) and (graph := build_graph()):
         yield from _warn_from_graph(graph)
     elif state is not None:
         yield _warn_of_end(system, state, _list_stuck(system, state))
