@@ -259,7 +259,7 @@ def _list_branches(engine_class, state, statement):
 
 
 def _name_freedom(option):
-    names = {"victim": "deadlock victim", "SSI": "SSI", "first": "order of waiters"}
+    names = {"victim": "deadlock victim", "SSI": "SSI", "first": "order of waiters", "insert": "race"}
     return next((name for word, name in names.items() if word in option), "plan")
 
 

@@ -124,6 +124,26 @@ class TestBothProducts:
         }
 
 
+def test_concurrent_upserts_may_fail_on_a_second_key_in_postgres():
+    upsert = Insert(3, 30, 1, ADD)
+    results = run_in_order("postgres", "read committed", "010", (upsert, COMMIT), (upsert,))
+    assert {second for _, second in results} == {(((3, 30, 2),),), ("UniqueViolation",)}
+
+
+def test_a_blind_write_may_fail_while_a_pivot_commits():
+    clients = (Delete("id = 1"), COMMIT), (Select("id = 1", "FOR UPDATE"),), (Insert(1, None, 1),)
+    results = run_in_order("postgres", "serializable", "0120", *clients)
+    assert {third for _, _, third in results} == {(((1, None, 1),),), ("SerializationFailure",)}
+
+
+def test_one_that_queues_for_a_row_of_a_deadlock_may_be_a_victim_in_postgres():
+    one, two = Update(ADD, "id = 1"), Update(ADD, "id = 2")
+    results = run_in_order(
+        "postgres", "read committed", "0112001", (two, one, COMMIT), (one, two, COMMIT), (one,)
+    )
+    assert any(third == ("Deadlock",) for _, _, third in results)
+
+
 def test_gap_locks_let_two_inserts_of_a_missing_row_deadlock():
     client = Select("id = 3", "FOR UPDATE"), Insert(3, None, 1), COMMIT
     for level, error in (("repeatable read", "Deadlock"), ("read committed", "UniqueViolation")):
@@ -328,6 +348,7 @@ def test_an_exception_rolls_back_and_two_databases_are_separate():
     assert list_endings(Raising) == {"([(1, 1, 1), (2, 1, 2)], 0)"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("misuse", "message"),
     [
@@ -353,6 +374,7 @@ def test_misuse_is_refused(misuse, message):
         explore(Misusing())
 
 
+@pytest.mark.slow
 def test_the_base_class_names_the_products():
     class Abstract(Base):
         product = Sql
@@ -398,11 +420,15 @@ class Drain(Model):
 
 
 @pytest.mark.slow
-def test_a_drain_at_repeatable_read_loses_a_job_only_on_mariadb():
+def test_a_drain_at_repeatable_read_is_safe_on_postgres():
+    assert explore(Drain(), strict=True).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+def test_a_drain_at_repeatable_read_loses_a_job_on_mariadb():
     class OnMariaDB(Drain):
         product = MariaDB
 
-    assert explore(Drain(), strict=True).verdict is Verdict.HOLDS
     assert explore(OnMariaDB()).finding.name == "no_job_is_lost"
 
 
@@ -474,10 +500,14 @@ class Claim(Model):
         return len(self.owners) > 0
 
 
-@pytest.mark.slow
-def test_a_claim_needs_a_lock():
+@pytest.mark.exhaustive
+def test_two_workers_claim_a_job_that_they_do_not_lock():
+    assert explore(Claim()).finding.name == "has_one_owner"
+
+
+@pytest.mark.exhaustive
+def test_one_worker_claims_a_job_with_skip_locked():
     class Locking(Claim):
         locks = True
 
-    assert explore(Claim()).finding.name == "has_one_owner"
     assert explore(Locking(), strict=True).verdict is Verdict.HOLDS

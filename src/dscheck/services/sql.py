@@ -416,14 +416,15 @@ class Postgres(Sql):
       transaction has changed since raises `SerializationFailure`. Write skew is possible.
     * `"serializable"`: the same, and serializable transactions that fit no serial order do not all commit.
       False positives depend on the plan. So the search also tries a `SerializationFailure` in any transaction
-      that writes, and has read a table to which a concurrent serializable one has committed. If that one
-      could have failed so, it also tries one in a reader.
+      that writes, and has read a table to which a concurrent serializable one has committed. Among three
+      transactions, it also tries one in those that only read or only write.
 
     Any error aborts the transaction, and releases its locks. Further statements raise `TransactionAborted`,
     and a commit rolls back without an error.
 
     An insert waits for a transaction that is writing a row with its key. The conflict target of an insert
-    that updates is the `id` if it has one, and else the first unique key. An update or delete locks its rows
+    that updates is the `id` if it has one, and else the first unique key. A duplicate in another key raises
+    `UniqueViolation`, possibly even if a concurrent insert has both keys. An update or delete locks its rows
     in any order. An explicit id does not advance the generated ones.
     """
 

@@ -322,8 +322,8 @@ class Engine(ABC):
             ready = [one for one in self.sessions if one.statement and not one.waits_for]
             if ready:
                 self._run(self._pick(ready, "goes first"))
-            elif cycle := [one for one in self.sessions if self._waits_for_itself(one)]:
-                victim = self._pick(cycle, "is the victim of the deadlock")
+            elif victims := self.list_deadlocked():
+                victim = self._pick(victims, "is the victim of the deadlock")
                 self._finish_with_error(victim, Deadlock("it waits for a transaction that waits for it"))
             else:
                 return
@@ -331,6 +331,9 @@ class Engine(ABC):
     def _pick(self, sessions: list[Session], reason: str) -> Session:
         labels = [f"{format_connection(session.connection)} {reason}" for session in sessions]
         return sessions[labels.index(self.choose(labels))]
+
+    def list_deadlocked(self) -> list[Any]:
+        return [session for session in self.sessions if self._waits_for_itself(session)]
 
     def _waits_for_itself(self, session: Session) -> bool:
         reached = session.waits_for

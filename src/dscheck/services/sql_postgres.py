@@ -80,6 +80,8 @@ class _Session(Session):
     """What was committed since the snapshot."""
     missed_of_pivots: Writes = frozenset()
     may_have_missed_pivot: bool = False
+    may_follow_pivot: bool = False
+    """Whether it may be the C of a pivot that is just committing, and so can no longer be aborted."""
     readers: tuple[_Reader, ...] = ()
 
     @property
@@ -93,6 +95,8 @@ def _overlaps(reads: tuple[_Read, ...], writes: Writes) -> bool:
 
 class PostgresEngine(Engine):
     session_class = _Session
+    _inserted: frozenset[Key] = frozenset()
+    """The new rows that were committed in this step."""
 
     def start(self, session: _Session, statement: Statement) -> None:
         if session.is_aborted:
@@ -174,9 +178,20 @@ class PostgresEngine(Engine):
             ):
                 self._wait_for_writers(session, entry)
                 if duplicate := self.find_row(session, entry):
+                    self._allow_race(session, statement, duplicate)
                     return self._resolve_conflict(session, statement, duplicate)
         self._write(session, table, None, row)
         return row
+
+    def _allow_race(self, session: _Session, statement: Statement, duplicate: Row) -> None:
+        """If two upserts check their conflict target at once, one fails on another key that they share."""
+        if statement.ignores_duplicates or get_key(statement.table, duplicate) not in self._inserted:
+            return
+        for entry in self._list_all_entries(statement.table, Row(statement.values)):
+            if entry.names != session.arbiter and self.find_row(session, entry):
+                options = ("the insert finds its duplicate", "the insert has raced with its duplicate")
+                if self.choose(options) == options[1]:
+                    raise UniqueViolation(format_duplicate(entry))
 
     def _resolve_conflict(self, session: _Session, statement: Statement, duplicate: Row) -> Row | None:
         key = get_key(statement.table, duplicate)
@@ -218,6 +233,12 @@ class PostgresEngine(Engine):
         if writers := [other for other in self.list_others(session) if Lock(entry, _WRITTEN) in other.locks]:
             raise Blocked(writers)
 
+    def list_deadlocked(self) -> list[_Session]:
+        """The waiters for a row queue behind each other, so a cycle may pass through any of them."""
+        cycle = super().list_deadlocked()
+        rows = [session.targets[0] for session in cycle if session.targets]
+        return [one for one in self.sessions if one in cycle or (one.targets and one.targets[0] in rows)]
+
     def finish(self, session: _Session, reply: Reply) -> None:
         super().finish(session, reply)
         session.targets, session.arbiter = (), ()
@@ -238,6 +259,7 @@ class PostgresEngine(Engine):
         for other in self.list_others(session):
             if other.snapshot is None:  # a new row with the id of a deleted one is not in its snapshot
                 other.targets = tuple(key for key in other.targets if key not in session.deleted)
+        self._inserted |= {key for key in session.writes if self.committed.get(key) is None}
         super().commit(session)
 
     # -- SSI
@@ -248,6 +270,9 @@ class PostgresEngine(Engine):
             other.missed_of_pivots |= session.written
         if session.written and session.may_have_missed_write:
             other.may_have_missed_pivot = True
+        thirds = [one for one in self.list_others(session) if one.connection != other.connection]
+        if session.reads and any(table in one.read_tables for one in thirds for table, _ in session.written):
+            other.may_follow_pivot = True
         # If A has only read, C must have committed before A's snapshot.
         earlier = other.missed if session.written else other.missed - session.missed
         if session.reads and earlier:
@@ -264,7 +289,10 @@ class PostgresEngine(Engine):
     def _allow_false_positive(self, session: _Session, statement: Statement) -> None:
         may_be_pivot = session.written or statement.verb in ("INSERT", "UPDATE", "DELETE")
         is_suspect = may_be_pivot or session.may_have_missed_pivot
-        if is_suspect and session.may_have_missed_write and self.choose_to_abort():
+        is_suspect = is_suspect and session.may_have_missed_write
+        if statement.verb == "COMMIT" and session.written and session.may_follow_pivot:
+            is_suspect = True
+        if is_suspect and self.choose_to_abort():
             raise SerializationFailure(_DEPENDENCIES)
 
     def choose_to_abort(self) -> bool:
