@@ -72,7 +72,7 @@ class _Socket(NamedTuple):
 class _Statements:
     """The statements of a transaction, and of a database in autocommit mode."""
 
-    def _submit(self, statement: Statement) -> Any:
+    def _submit(self, statement: Statement) -> Steps[Any]:
         raise NotImplementedError
 
     def select(
@@ -228,7 +228,7 @@ class Sql(_Statements, Node):
 
     def _submit(self, statement: Statement) -> Any:
         statement = replace(statement, isolation=self._get_level(None), is_autocommit=True)
-        probe = self._probe()
+        probe: Any = self._probe()
         if probe is not None:
             probe.close()
             return self._call_once(statement)
@@ -480,7 +480,8 @@ def _make_condition(where: Where, equal: Mapping[str, Any]) -> Condition:
 
 def _freeze_changes(changes: Any) -> Columns | Callable[[Row], Mapping[str, Any]]:
     if callable(changes):
-        return _bind(changes)
+        bound: Callable[[Row], Mapping[str, Any]] = _bind(changes)
+        return bound
     if not isinstance(changes, Mapping):
         raise ModelError(f"the changes of a row are a dict or a function that returns one, not {changes!r}")
     return freeze_columns(changes)

@@ -235,6 +235,10 @@ class _Frozen(NamedTuple):
     versions: tuple[tuple[Key, Row | None], ...]
 
 
+def _thaw(value: Any) -> Any:
+    return dict(value.versions) if isinstance(value, _Frozen) else value
+
+
 class Blocked(Exception):
     """The statement must wait until these sessions have ended."""
 
@@ -257,10 +261,7 @@ class Engine(ABC):
     def __init__(self, tables: Sequence[Table], sessions: Iterable[tuple[Any, ...]]) -> None:
         self.tables = {table.name: table for table in tables}
         self.committed: Versions = {get_key(table.name, row): row for table in tables for row in table.rows}
-        self.sessions: list[Any] = [
-            self.session_class(*(dict(one.versions) if isinstance(one, _Frozen) else one for one in fields))
-            for fields in sessions
-        ]
+        self.sessions: list[Any] = [self.session_class(*map(_thaw, fields)) for fields in sessions]
         self.replies: list[tuple[Statement, Reply]] = []
         """The statements that have ended in this step."""
 

@@ -5,7 +5,6 @@ from typing import Literal
 import pytest
 
 from dscheck import (
-    DscheckError,
     Message,
     Model,
     ModelError,
@@ -245,7 +244,7 @@ def test_a_bound_of_a_node_limits_the_search():
             self.make(Endless, 1, "e")
 
     assert explore(Bounded()).states == 3
-    with pytest.raises(DscheckError, match="has a @bound"):
+    with pytest.raises(ValueError, match="has a @bound"):
         explore(Bounded(), engine="symbolic", layers=False)
 
 

@@ -33,6 +33,7 @@ from dscheck.checker.search.request import (
     RunOptions,
     Symmetry,
     build_request,
+    check_layers,
     model_parameters_first,
     resolve_model,
 )
@@ -40,8 +41,7 @@ from dscheck.checker.search.result import Result, build_empty_result
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
-from dscheck.common.option_names import format_option
-from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 
 if TYPE_CHECKING:
@@ -207,11 +207,7 @@ def explore(
 
 def _fit_engine(model: Model, request: Request, *, has_checkpoint: bool) -> Request:
     """Return the request with an engine that supports the model's @view and temporal formulas."""
-    if request.layers is False and model.declared("bound"):
-        raise OptionError(
-            f"{model} has a @bound, which needs a breadth-first search; "
-            f"leave out {format_option('layers', 'False')}"
-        )
+    check_layers(type(model), model.layout.declared, request)  # again, with the bounds of nodes
     if model.declared(VIEW):
         from dscheck.checker.search.reduction.view import resolve_engine
 

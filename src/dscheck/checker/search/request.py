@@ -6,7 +6,7 @@ search. `model_parameters_first` separates the two.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import wraps
 from inspect import signature
@@ -16,7 +16,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, cast
 from dscheck._compat.reported_names import report_as_selected
 from dscheck._compat.translation import translate_names
 from dscheck.checker.catalogue import model_class
-from dscheck.checker.notation.marks import declared_in
+from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import parameters_of, reject_misspelt
 from dscheck.checker.rules.compiler import Compile
@@ -242,7 +242,7 @@ def checks_deadlock(model: type[Model]) -> bool:
 
 def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
     """Validate the arguments of `explore`, and fill in the defaults that depend on the model or machine."""
-    return from_arguments(
+    request = from_arguments(
         Request,
         arguments,
         deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
@@ -252,6 +252,16 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )
+    check_layers(model, declared_in(model), request)
+    return request
+
+
+def check_layers(model: type[Model], methods: Iterable[Declared], request: Request) -> None:
+    if request.layers is False and any(method.kind == "bound" for method in methods):
+        raise OptionError(
+            f"{model.__name__} has a @bound, which needs a breadth-first search; "
+            f"leave out {format_option('layers', 'False')}"
+        )
 
 
 class DeferredModel(NamedTuple):

@@ -104,7 +104,7 @@ class Idleness:
             one: {other for other in others if (one, other) not in with_effect}
             for one, others in following.items()
         }
-        first: Location = graph.get_location(instances[0], 0)
+        first = graph.get_location(instances[0], 0)
         before_any_effect = find_reachable([first], quiet)
         starts: dict[Location, bool] = {}
         for loop in _list_components(following):
@@ -112,7 +112,8 @@ class Idleness:
                 target for source, target in without_sending if target in loop and source not in loop
             }
             has_work = any(source in loop and target in loop for source, target in with_effect)
-            starts |= dict.fromkeys(loop & find_reachable(entries, quiet), has_work)
+            before_work: set[Location] = find_reachable(entries, quiet)
+            starts |= dict.fromkeys(loop & before_work, has_work)
         return starts
 
     # -- what a process waits for
