@@ -358,6 +358,8 @@ def test_an_exception_rolls_back_and_two_databases_are_separate():
         (lambda db: db.transaction("snapshot"), "no isolation level 'snapshot'"),
         (lambda db: db.select("t", skip_locked=True), "need for_update"),
         (lambda db: db.select("t", "v = 1"), "where must be a function"),
+        (lambda db: db.select("t", order_by="id"), "there is no order_by"),
+        (lambda db: db.transaction().__enter__(), "needs `async with`"),
         (lambda db: db.select("t", w=1), "has no column 'w'"),
         (lambda db: db.insert("t", v=[1]), "use a tuple"),
         (lambda db: db.insert("t", v=1, on_conflict="replace"), "are a dict or a function"),

@@ -244,6 +244,38 @@ def test_stale_reads_may_go_back_in_time_and_catch_up_in_the_end():
     assert_holds(Settling())
 
 
+@pytest.mark.parametrize("is_action", [False, True])
+def test_a_script_never_reads_a_replica(is_action):
+    class Redis(Store):
+        stale_reads = True
+
+        @remote
+        def take(self):
+            if self.get("stock") > 0:
+                self.increment("stock", -1)
+
+    class Selling(Base):
+        def setup(self):
+            [self.store] = self.make(Redis, 1, "store")
+            self.store.data["stock"] = 1
+
+        @process
+        async def buy(self):
+            await self.store.take()
+            await self.store.take()
+
+        @action
+        def buy_at_once(self):
+            require(is_action)
+            self.store.take()
+
+        @always
+        def is_not_oversold(self):
+            return self.store.data["stock"] >= 0
+
+    assert explore(Selling()).verdict is Verdict.HOLDS
+
+
 def test_a_failover_loses_only_the_latest_writes():
     def script(store):
         yield from store.put("a", 1)
@@ -442,7 +474,7 @@ class LockWithoutTtl(Model):
             pass
         yield from self.store.renew("lock")
         yield "critical"
-        yield from self.store.delete("lock")
+        yield from self.store.delete("lock", if_value=caller())  # it may arrive after a crash
 
     @always
     def excludes(self):

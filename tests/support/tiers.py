@@ -36,6 +36,7 @@ ON_BOTH_VERSIONS = (
     "model_checker/notation/*",
     "model_checker/rules/*",
     "model_checker/processes/*",
+    "model_checker/traces/test_process_steps.py",
     "faults/recording/test_assertions.py",
     "faults/recording/test_effects.py",
     "concurrency/test_bytecode.py",

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dscheck.common.errors import DscheckError, ModelError
-from dscheck.common.user_frames import frames_of, is_dscheck, is_generated, is_user_code
+from dscheck.common.user_frames import frames_of, is_dscheck, is_generated, is_service_file, is_user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -53,7 +53,10 @@ def _locate(error: BaseException, model: type[Model] | None, skip_dscheck_frames
     raises on purpose when a model misuses it.
     """
     model_file = Path((model and getsourcefile(model)) or "").resolve()
-    for frame in sorted(frames_of(error), key=is_generated):
+    frames = sorted(frames_of(error), key=is_generated)
+    if skip_dscheck_frames:  # the line that misuses a service says more than the one that notices it
+        frames.sort(key=lambda frame: is_service_file(frame.filename))
+    for frame in frames:
         if is_user_code(frame.filename) or Path(frame.filename).resolve() == model_file:
             return f"{frame.filename}, line {frame.lineno}, in {frame.name}"
         if is_dscheck(frame.filename) and not skip_dscheck_frames:

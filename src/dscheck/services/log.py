@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from itertools import groupby, permutations, product
 from typing import Any, Literal, NamedTuple, TypeVar
 
-from dscheck import Caller, ModelError, Node, Steps, action, caller, choose, remote, require, var
+from dscheck import Caller, ModelError, Node, Steps, action, caller, choose, must_await, remote, require, var
 
 T = TypeVar("T")
 
@@ -51,6 +51,7 @@ class Consumer:
         """The partitions that it believes to own. They change only during `poll`."""
         return [partition for partition, _ in self._log._get(self).positions]
 
+    @must_await
     def poll(self, max_records: int | None = None, *, wait: bool = True) -> Steps[list[Record]]:
         """Wait for a batch of records, and move the positions past it.
 
@@ -83,6 +84,7 @@ class Consumer:
             self, positions=tuple((p, offset if p == partition else old) for p, old in positions)
         )
 
+    @must_await
     def commit(self, offsets: Mapping[int, int] | None = None) -> Steps[None]:
         """Store for each partition the offset of the next record to read, by default its position.
 
@@ -104,6 +106,7 @@ class Consumer:
             raise
         log._free_ticket(ticket)  # after a timeout, a late request may still need it
 
+    @must_await
     def close(self) -> Steps[None]:
         """Leave the group. With `auto_commit`, commit the positions first."""
         yield
@@ -186,8 +189,8 @@ class Log(Node):
     rebalancing. The group never has to expel a consumer, so one that stops polling must call `close`.
 
     Attributes:
-        partitions: Their number. Set it before the first `append`.
-        timeouts: How often a consumer that has not crashed may be expelled in one run.
+        partitions: Their number, by default 1. Set it before the first `append`.
+        timeouts: How often a consumer that has not crashed may be expelled in one run; by default once.
     """
 
     partitions: int = 1

@@ -12,7 +12,20 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Final, Literal, NamedTuple
 
-from dscheck import Caller, ModelError, Node, Steps, action, caller, choose, remote, require, var, volatile
+from dscheck import (
+    Caller,
+    ModelError,
+    Node,
+    Steps,
+    action,
+    caller,
+    choose,
+    must_await,
+    remote,
+    require,
+    var,
+    volatile,
+)
 
 _IGNORED: Final = "to ignore the stale request"
 _ACCEPTED: Final = "to accept the stale request"
@@ -99,16 +112,17 @@ class Queue(Node):
     message must call `nack`, even if the real one just waits for the timeout.
 
     Attributes:
-        order: With "any", `receive` returns any ready message, as in a standard queue of SQS. With "fifo",
+        order: With "any", the default, `receive` returns any ready message, as in SQS. With "fifo",
             it returns the oldest, as in RabbitMQ and beanstalkd; later messages may still overtake one that
             is not ready again yet. With "strict", a message also waits until all older ones have left the
             queue, as in one message group of an SQS FIFO queue.
-        timeouts: How many visibility timeouts may expire in one run.
+        timeouts: How many visibility timeouts may expire in one run; by default 1.
         max_deliveries: After so many deliveries, a message becomes a dead letter instead of ready. This is
             `maxReceiveCount` in SQS, and `x-delivery-limit` plus one in RabbitMQ.
         ignores_stale_acks: Whether a stale `ack`, `nack` or `reject` never takes effect, as in RabbitMQ.
-        count_limit: Without `max_deliveries`, the count stops here, so that endless retries have finitely
-            many states. Reading a higher `deliveries` is an error.
+            By default it may.
+        count_limit: Without `max_deliveries`, the count stops here, by default at 4, so that endless retries
+            have finitely many states. Reading a higher `deliveries` is an error.
     """
 
     order: Literal["any", "fifo", "strict"] = "any"
@@ -145,6 +159,7 @@ class Queue(Node):
         """Add a message, and wait for the confirmation. In `setup`, call it without `await`."""
         self._entries += (Entry(body),)
 
+    @must_await
     def receive(self, *, wait: bool = True) -> Steps[Any]:
         """Wait for a message, and return its `Delivery`.
 
@@ -164,14 +179,17 @@ class Queue(Node):
             self._close(receipt)
         return delivery
 
+    @must_await
     def ack(self, message: Delivery) -> Steps[None]:
         """Delete a received message."""
         yield from self._settle(self._ack, message)
 
+    @must_await
     def nack(self, message: Delivery) -> Steps[None]:
         """Give a received message back, for another delivery."""
         yield from self._settle(self._nack, message)
 
+    @must_await
     def reject(self, message: Delivery) -> Steps[None]:
         """Move a received message to the dead letters."""
         yield from self._settle(self._reject, message)
@@ -234,7 +252,6 @@ class Queue(Node):
     def _ack(self, message: Delivery) -> None:
         if (index := self._revoke(message)) is not None:
             self._replace(index)
-            self._delay_next()
 
     @remote
     def _nack(self, message: Delivery) -> None:
@@ -244,7 +261,6 @@ class Queue(Node):
     def _reject(self, message: Delivery) -> None:
         if (index := self._revoke(message)) is not None:
             self._move_to_dead_letters(index)
-            self._delay_next()
 
     @action(fair=False)
     def time_out(self) -> None:
@@ -282,12 +298,6 @@ class Queue(Node):
             living = [index for index, entry in enumerate(self._entries) if entry.state != "dead"]
             return [index for index in living[:1] if index in ready]
         raise ModelError(f'{self}.order: {self.order!r} is unknown; write "any", "fifo" or "strict"')
-
-    def _delay_next(self) -> None:
-        """Let `requeue` release the next message of a strict queue, so that waiting workers count as idle."""
-        if self.order == "strict":
-            for index in self._list_candidates():
-                self._replace(index, self._entries[index]._replace(state="hidden"))
 
     def _deliver(self, index: int, receipt: Receipt) -> None:
         if self.max_deliveries is not None and self.max_deliveries < 1:

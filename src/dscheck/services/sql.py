@@ -15,9 +15,21 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from types import CellType, FunctionType
-from typing import Any, Final, Literal, NamedTuple, Self
+from typing import Any, Final, Literal, NamedTuple, NoReturn, Self
 
-from dscheck import ModelError, Node, Steps, action, caller, choose, remote, require, var, volatile
+from dscheck import (
+    ModelError,
+    Node,
+    Steps,
+    action,
+    caller,
+    choose,
+    must_await,
+    remote,
+    require,
+    var,
+    volatile,
+)
 from dscheck.services.sql_engine import (
     Columns,
     Condition,
@@ -75,6 +87,7 @@ class _Statements:
     def _submit(self, statement: Statement) -> Steps[Any]:
         raise NotImplementedError
 
+    @must_await
     def select(
         self,
         table: str,
@@ -89,6 +102,8 @@ class _Statements:
         **equal: Any,
     ) -> Steps[list[Row]]:
         """Return the rows that have these values and satisfy `where`, ordered by id."""
+        if "order_by" in equal:
+            raise ModelError(f"select from {table!r}: there is no order_by; sort the rows that it returns")
         if (for_update and for_share) or (skip_locked and nowait):
             raise ModelError(
                 f"select from {table!r}: give for_update or for_share, and skip_locked or nowait"
@@ -104,6 +119,7 @@ class _Statements:
             statement = replace(statement, if_locked="NOWAIT" if nowait else "SKIP LOCKED")
         return self._submit(statement)
 
+    @must_await
     def insert(
         self, table: str, /, *, on_conflict: Literal["ignore"] | Changes | None = None, **values: Any
     ) -> Steps[Row | None]:
@@ -121,6 +137,7 @@ class _Statements:
             statement = replace(statement, changes=_freeze_changes(on_conflict))
         return self._submit(statement)
 
+    @must_await
     def update(self, table: str, changes: Changes, /, where: Where = None, **equal: Any) -> Steps[int]:
         """Change the matching rows, and return their number, with those that had the new values already.
 
@@ -131,6 +148,7 @@ class _Statements:
             Statement("UPDATE", table, condition, changes=_freeze_changes(changes), lock="UPDATE")
         )
 
+    @must_await
     def delete(self, table: str, /, where: Where = None, **equal: Any) -> Steps[int]:
         """Delete the matching rows, and return their number."""
         return self._submit(Statement("DELETE", table, _make_condition(where, equal), lock="UPDATE"))
@@ -275,7 +293,8 @@ class Sql(_Statements, Node):
         socket = self._find_socket(connection)
         if socket is None:
             return Reply(None, ConnectionLost, f"{self} has crashed")
-        require(socket.buffer)  # the statement may wait for a lock
+        has_its_locks = socket.buffer is not None
+        require(has_its_locks)
         assert isinstance(socket.buffer, Reply)
         self._fill_buffer(connection, None)
         return socket.buffer
@@ -298,7 +317,9 @@ class Sql(_Statements, Node):
     @action
     def disconnect(self) -> None:
         """The server notices that a client has gone, and rolls its transaction back."""
-        connection = self._choose_abandoned()
+        connection = choose(self._connections)
+        assert connection.client
+        require(connection in self._abandoned or connection.client.has_crashed)
         print(f"closes the connection of {format_connection(connection)}")
         self._close(connection)
         self._abandoned.discard(connection)
@@ -309,20 +330,14 @@ class Sql(_Statements, Node):
 
     @action(fair=False)
     def run_abandoned_statement(self) -> None:
-        """A statement arrives after its client has crashed, or has cancelled the call."""
-        connection = self._choose_abandoned()
-        require(connection not in self._timed_out)  # the fault has decided whether it arrives
+        """A statement arrives after its call was cancelled. A timeout or a crash has its own late request."""
+        connection = choose(self._abandoned)
+        require(connection not in self._timed_out)
         socket = self._find_socket(connection)
         statement = socket and socket.buffer
         require(isinstance(statement, Statement))
         print(f"runs {statement} of {format_connection(connection)}")
         self._read_buffer(connection)
-
-    def _choose_abandoned(self) -> Connection:
-        connection = choose(self._connections)
-        assert connection.client
-        require(connection in self._abandoned or connection.client.has_crashed)
-        return connection
 
     def _read_buffer(self, connection: Connection) -> None:
         socket = self._find_socket(connection)
@@ -362,15 +377,22 @@ class Transaction(_Statements):
         self._connection: Connection | None = None
         self._state: Literal["idle", "busy", "lost", "ended"] = "idle"
 
+    @must_await
     def commit(self) -> Steps[None]:
         """Commit. After an error other than SerializationFailure, the client cannot know whether it has."""
         yield from self._submit(Statement("COMMIT"))
 
+    @must_await
     def rollback(self) -> Steps[None]:
         """Roll back, unless the transaction has ended. This raises no error."""
         if self._state == "idle":
             with suppress(TimeoutError, ConnectionLost):
                 yield from self._submit(Statement("ROLLBACK"))
+
+    def __enter__(self) -> NoReturn:
+        raise ModelError("a transaction needs `async with`; in a generator, call its commit() instead")
+
+    def __exit__(self, *_: object) -> None: ...
 
     async def __aenter__(self) -> Self:
         return self
@@ -464,7 +486,7 @@ class MariaDB(Sql):
     """
 
     isolation = "repeatable read"
-    snapshot_isolation = False
+    snapshot_isolation: bool = False
 
     def _load(self) -> Engine:
         engine = InnoDbEngine(self._tables, self._sessions)

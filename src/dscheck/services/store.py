@@ -6,7 +6,19 @@ from copy import deepcopy
 from enum import Enum
 from typing import Any, Final, Literal, NamedTuple
 
-from dscheck import ModelError, Node, Steps, action, choose, remote, require, var, volatile
+from dscheck import (
+    ModelError,
+    Node,
+    Steps,
+    action,
+    called_method,
+    choose,
+    must_await,
+    remote,
+    require,
+    var,
+    volatile,
+)
 
 Pairs = tuple[tuple[str, Any], ...]
 _PRODUCTS: Final = ("etcd", "kubernetes", "redis", "s3")
@@ -51,7 +63,7 @@ class Store(Node):
 
     Keys are strings, and an absent key reads as None. Each call is atomic, and all data survives a crash.
     Properties read `data` and `expiring`. For a Lua script, MULTI or an etcd transaction, write a `@remote`
-    method in a subclass: the calls that it makes are one step. For watches, see `Informer`.
+    method in a subclass: the calls that it makes are one step, and never stale. For watches, see `Informer`.
 
     **Versions.** Set `versions`, in `setup` or in a subclass, to the product whose rules apply:
 
@@ -66,8 +78,8 @@ class Store(Node):
     version or watches it.
 
     **Expiry.** A key with a TTL may expire at any step, even right after a renewal, since a client may pause
-    for any time. It does expire in the end, unless it is renewed again and again. To assume that a TTL is
-    long enough, override `may_expire`.
+    for any time. It does expire in the end, by the fair step `pass_time`, unless it is renewed again and
+    again. To assume that a TTL is long enough, override `may_expire`.
 
     **Replicas.** With `stale_reads = True`, `get` and `list` may read any earlier state until the replicas
     catch up, so a later read may be older. With `failovers = 1`, the store may once go back to an earlier
@@ -239,7 +251,8 @@ class Store(Node):
         return isinstance(version, _Condition) or bool(version == self.version(key))
 
     def _choose_replica(self, consistent: bool) -> dict[str, Any]:
-        snapshot = choose((None, *self._history)) if self.stale_reads and not consistent else None
+        may_be_stale = self.stale_reads and not consistent and called_method() in ("get", "list")
+        snapshot = choose((None, *self._history)) if may_be_stale else None
         return self.data if snapshot is None else dict(snapshot.pairs)
 
     def _reveal_version(self, key: str) -> Any:
@@ -353,17 +366,20 @@ class Informer(Node):
         self.store, self._prefixes = store, prefixes or ("",)
         store._informers += (self,)
 
+    @must_await
     def get_cached(self, key: str) -> Steps[Any]:
         """Return the value in the cache, or None."""
         yield from self._wait_for_cache(key)
         print(f"the cache has {key!r}: {self.cache.get(key)!r}")
         return _copy(self.cache.get(key))
 
+    @must_await
     def get_cached_versioned(self, key: str) -> Steps[tuple[Any, Any]]:
         """Return the value in the cache and its version, or None and 0."""
         value = yield from self.get_cached(key)
         return value, next((event.version for event in self._cached if event.key == key), 0)
 
+    @must_await
     def list_cached(self, prefix: str) -> Steps[Pairs]:
         """Return the cached pairs of key and value whose key has this prefix, sorted by key."""
         yield from self._wait_for_cache(prefix)
@@ -371,6 +387,7 @@ class Informer(Node):
         print(f"the cache has {dict(pairs)}")
         return tuple((key, _copy(value)) for key, value in pairs)
 
+    @must_await
     def wait_for_change(self) -> Steps[str]:
         """Wait for a key in the work queue, and take it. A later event puts it there again."""
         yield

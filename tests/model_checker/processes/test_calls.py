@@ -201,6 +201,59 @@ def test_a_crash_may_come_between_the_effect_and_the_reply():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("options", [{"direct": "off"}, {"direct": "on"}, {"engine": "symbolic"}], ids=str)
+def test_the_request_of_a_crashed_caller_may_arrive_after_its_restart(options):
+    class CheckThenAdd(Base):
+        crashes: int = budget("crash", 1)
+
+        @process
+        def run(self, c: Client):
+            if not (yield from self.store.get()):
+                yield from self.store.add()
+
+        @always
+        def adds_once(self):
+            return self.store.value <= 1
+
+    result = explore(CheckThenAdd(), **options)
+    assert "late_request" in [step.name for step in result.trace.steps]
+    assert replay(result.to_json(), CheckThenAdd()).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_each_request_of_a_crashed_caller_is_lost_or_late():
+    class Gathering(Base):
+        network = "set"
+        crashes: int = budget("crash", 1)
+
+        @process
+        async def run(self, c: Client):
+            if c.result is None:
+                c.result = "started"
+                await asyncio.gather(self.store.add(), self.store.add())
+            else:
+                c.result = self.store.value
+
+    _, ends = list_states(Gathering(), "store1.value", "c1.result")
+    assert {value for value, seen in ends if seen == "0"} == {"0", "1", "2"}
+
+
+def test_the_report_names_the_faults_that_a_crash_does_not_cause():
+    class Nodeless(Model):
+        crashes: int = budget("crash", 1)
+        setup = Base.setup
+
+        @process
+        def run(self):
+            yield from self.store.add()
+
+    assert explore(Nodeless()).to_json()["account"]["assumptions"] == [
+        'no call times out, even at a crash (add budget("lose", 1))',
+        "no crash of run (add a node as a parameter)",
+    ]
+
+
+@pytest.mark.slow
 def test_a_call_waits_for_its_guard_and_may_time_out_meanwhile():
     class Taking(Base):
         @process
@@ -330,6 +383,37 @@ def test_a_call_that_never_runs_is_refused():
 
     with pytest.raises(ModelError, match=r"store1.get\(...\) \(test_calls.py, line \d+\) never runs"):
         explore(Forgetful())
+
+
+def test_a_call_that_is_taken_for_its_result_is_refused():
+    class Forgetful(Base):
+        @process
+        def run(self):
+            yield from self.store.add(self.store.get() + 1)
+
+    with pytest.raises(ModelError, match=r"store1.get\(...\) .* never runs"):
+        explore(Forgetful())
+
+
+def test_a_remote_method_cannot_call_another_node():
+    class Api(Node):
+        @remote
+        def like(self):
+            self.store.add()
+
+    class Liking(Base):
+        def setup(self):
+            super().setup()
+            [self.api] = self.make(Api, 1, "api")
+            self.api.store = self.store
+            self.api.like()  # outside a process, everything is atomic
+
+        @process
+        def run(self):
+            yield from self.api.like()
+
+    with pytest.raises(ModelError, match=r"api1.like\(...\) calls store1"):
+        explore(Liking())
 
 
 def test_a_remote_method_is_a_plain_method_without_another_mark():

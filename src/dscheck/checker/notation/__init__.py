@@ -88,7 +88,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import abandon, fail, invoke, respond
 from dscheck.checker.notation.parameters import budget, param
 from dscheck.checker.notation.pinned import Count
-from dscheck.checker.notation.processes.calls import Caller, caller, remote
+from dscheck.checker.notation.processes.calls import Caller, called_method, caller, must_await, remote
 from dscheck.checker.notation.processes.declaration import Steps, at, process
 from dscheck.checker.notation.properties import (
     always,
@@ -133,6 +133,7 @@ __all__ = [
     "before",
     "bound",
     "budget",
+    "called_method",
     "caller",
     "choose",
     "counted",
@@ -150,6 +151,7 @@ __all__ = [
     "leads_to",
     "lemma",
     "linearizable",
+    "must_await",
     "mutant",
     "now",
     "param",

@@ -68,7 +68,7 @@ class Behaviour:
                     )
         if layout.processes:
             self._replace_processes()
-            if layout.remote_nodes and layout.can_happen("lose"):
+            if layout.remote_nodes and (layout.can_happen("lose") or layout.can_happen("crash")):
                 self._add_late_handler()
         if not self.declared("action") and not self.declared("receive"):
             raise ModelError(

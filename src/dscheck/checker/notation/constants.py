@@ -14,7 +14,7 @@ from collections.abc import Callable, Container, Mapping
 from contextlib import suppress
 from copy import deepcopy
 from types import MappingProxyType, NoneType
-from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NoReturn
 
 from dscheck.checker.notation.annotations import resolve_variable
 from dscheck.checker.notation.codec import hide_dict
@@ -25,6 +25,9 @@ from dscheck.checker.notation.values import NotAValue
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.common.annotations import list_alternatives, read_annotations
 from dscheck.common.errors import ModelError
+from dscheck.common.user_frames import SERVICES
+
+_TYPO_SIMILARITY: Final = 0.8
 
 
 def check_names(cls: type, base: type) -> None:
@@ -76,6 +79,26 @@ def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
         f"{owner}.{name} = ...: `{name}` is not a variable, so the checker would not see it change; "
         f"set it in setup, or declare `{name}` with var(...) in class {cls.__name__}{hint}"
     )
+
+
+def check_settings(node: object) -> None:
+    """Reject an attribute of a service whose name is nearly that of a setting, and so would be ignored."""
+    classes = type(node).__mro__
+    services = [cls for cls in classes if cls.__module__.startswith(SERVICES)]
+    if not services:
+        return
+    from difflib import get_close_matches
+
+    known = {name for cls in services for name in (*dir(cls), *read_annotations(cls))}
+    settings = [name for cls in services for name in read_annotations(cls) if not name.startswith("_")]
+    for owner in (node, *classes[: classes.index(services[0])]):
+        for name, value in vars(owner).items():
+            is_own = name not in known and not name.startswith("_") and not callable(value)
+            if is_own and (similar := get_close_matches(name, settings, n=1, cutoff=_TYPO_SIMILARITY)):
+                raise ModelError(
+                    f"{node}.{name} is no setting of {services[0].__name__}; did you mean `{similar[0]}`? "
+                    "If it is your own attribute, give it a more distinct name"
+                )
 
 
 def freeze_class_constants(cls: type) -> None:

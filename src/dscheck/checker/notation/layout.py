@@ -31,6 +31,7 @@ from dscheck.checker.notation.code_index.bindings import NamedObjects
 from dscheck.checker.notation.code_index.model_code import ModelCode
 from dscheck.checker.notation.code_index.proxy_uses import ProxyUses
 from dscheck.checker.notation.codec import is_packed
+from dscheck.checker.notation.constants import check_settings
 from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.items import Items
@@ -398,6 +399,8 @@ class Layout:
         self.declared = list_declared(type(self.model), self.nodes)
         remote_classes = set(filter(list_remote_methods, set(map(type, self.nodes))))
         self.remote_nodes = [node for node in self.nodes if type(node) in remote_classes]
+        for node in self.remote_nodes:
+            check_settings(node)
         places = self._add_budgets()
         if "partition" in self.budgets:
             self.partition = self._add_builtin("partition", self.model, None)

@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from dscheck.checker.notation.processes.calls import abandon_requests
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, represent_stored
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
@@ -54,6 +55,8 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
     if node in layout.up:
         require_up(run, layout, node)
         run.write(layout.up[node], False)
+    if layout.remote_nodes:
+        abandon_requests(node)
     if (count := layout.crash_counts.get(node)) is not None:
         run.write(count, run.read(count) + 1)
     # Assigning a variable also updates what the state records about its sharing and the order of its keys.

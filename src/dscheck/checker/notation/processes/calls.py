@@ -5,7 +5,8 @@
                                               and one goes on with the result
 
 With a budget for losses, the second step may instead lose the request, lose the reply, or delay the request.
-The caller then gets a TimeoutError. A delayed request becomes a message, whose handler runs the method.
+The caller then gets a TimeoutError. A delayed request becomes a message, whose handler runs the method. So
+may a request whose caller crashes before the second step.
 
 Arguments and results are copied, as they are on a network.
 """
@@ -13,11 +14,19 @@ Arguments and results are copied, as they are on a network.
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import wraps
-from inspect import GEN_CREATED, getgeneratorstate, iscoroutinefunction, isfunction, isgeneratorfunction
+from inspect import (
+    GEN_CREATED,
+    getgeneratorstate,
+    iscoroutinefunction,
+    isfunction,
+    isgenerator,
+    isgeneratorfunction,
+)
 from types import FrameType
 from typing import (
     TYPE_CHECKING,
@@ -80,7 +89,7 @@ def remote(method: Callable[Concatenate[N, P], T]) -> Callable[Concatenate[N, P]
     copy of its result or exception. With `budget("lose", 1)`, the caller may get a TimeoutError instead. The
     method has then run, or will never run, or runs at any later time.
 
-    Outside a process, and inside another remote method, it is an ordinary method.
+    Outside a process, and inside another remote method of its node, it is an ordinary method.
 
     Raises:
         ModelError: The method is a generator, an `async def`, or has another mark.
@@ -96,13 +105,56 @@ def remote(method: Callable[Concatenate[N, P], T]) -> Callable[Concatenate[N, P]
     @wraps(method)
     def call_remotely(node: Any, /, *arguments: Any, **keywords: Any) -> Any:
         scope = _get_scope()
-        if scope is None or scope.is_in_method:
+        if scope is not None and not scope.is_in_method:
+            request = Request(method.__name__, arguments, tuple(keywords.items()))
+            return scope.make_call(node, request, sys._getframe(1))
+        with _OutermostMethod(node, method.__name__, is_remote=scope is not None):
             return method(node, *arguments, **keywords)
-        request = Request(method.__name__, arguments, tuple(keywords.items()))
-        return scope.make_call(node, request, sys._getframe(1))
 
     vars(call_remotely)[REMOTE] = remote
     return call_remotely
+
+
+class _OutermostMethod:
+    """A context manager around the body of a remote method. It notes the one that no other has called."""
+
+    def __init__(self, node: Node, name: str, *, is_remote: bool) -> None:
+        self.node, self.name, self._is_remote = node, name, is_remote
+
+    def __enter__(self) -> None:
+        outer = _outermost.get()
+        if outer is not None and outer.node is not self.node and self._is_remote:
+            raise ModelError(
+                f"{outer.node}.{outer.name}(...) calls {self.node}, but a @remote method is atomic, which "
+                "would hide the races between two nodes; remove @remote, and write it as an `async def` that "
+                "awaits each call"
+            )
+        self._token = _outermost.set(outer if outer is not None and outer.node is self.node else self)
+
+    def __exit__(self, *_: object) -> None:
+        _outermost.reset(self._token)
+
+
+_outermost: Final = ContextVar[_OutermostMethod | None]("the outermost remote method", default=None)
+
+
+def called_method() -> str | None:
+    """In a @remote method, return its name, or that of the one of its node that has called it."""
+    outermost = _outermost.get()
+    return None if outermost is None else outermost.name
+
+
+def must_await(helper: Callable[P, T]) -> Callable[P, T]:
+    """Mark a helper that makes remote calls, so that a missing `await` or `yield from` is an error."""
+
+    @wraps(helper)
+    def call_helper(*arguments: P.args, **keywords: P.kwargs) -> T:
+        result = helper(*arguments, **keywords)
+        if (scope := _get_scope()) is not None and isgenerator(result):
+            scope.note_call(result, f"{helper.__name__}(...)", sys._getframe(1))
+        return result
+
+    return call_helper
 
 
 @dataclass(frozen=True)
@@ -159,12 +211,13 @@ class Request:
 
 
 class LateRequest(Message):
-    """A request whose caller has timed out."""
+    """A request whose caller has timed out or crashed."""
 
     request: Request
     origin: Caller
-    number: int
-    """The losses that were left, so that a network does not merge two equal requests."""
+    serial: tuple[str, int, int]
+    """The fault, its remaining budget, and the number of equal requests that it has delayed before. So a
+    network does not merge two equal requests."""
 
     def __repr__(self) -> str:
         return f"{self.request} {format_route(self.src, self.dst)}"
@@ -225,10 +278,11 @@ class CallScope:
     def __enter__(self) -> None:
         self._token = _scope.set(self)
 
-    def __exit__(self, error_class: object, *_: object) -> None:
+    def __exit__(self, _class: object, error: BaseException | None, _traceback: object) -> None:
         _scope.reset(self._token)
         dropped = [text for call, text in self._calls if getgeneratorstate(call) == GEN_CREATED]
-        if dropped and error_class is None:
+        # Code that takes the call for its result may fail first, and complain of a generator.
+        if dropped and (error is None or "generator" in str(error)):
             raise ModelError(
                 f"{dropped[0]} never runs; write `await` right before it, or `yield from` in a generator"
             )
@@ -239,8 +293,11 @@ class CallScope:
         if not isinstance(node, Node):
             raise ModelError(f"{type(node).__name__}.{request.method}: @remote is for the methods of a Node")
         call = perform_call(node, _copy(request, f"an argument of {text}"))
-        self._calls.append((call, f"{text} ({format_line(frame.f_code.co_filename, frame.f_lineno)})"))
+        self.note_call(call, text, frame)
         return call
+
+    def note_call(self, call: Generator[Any, Any, Any], text: str, frame: FrameType) -> None:
+        self._calls.append((call, f"{text} ({format_line(frame.f_code.co_filename, frame.f_lineno)})"))
 
 
 _scope: Final = ContextVar[CallScope | None]("the scope of remote calls", default=None)
@@ -268,8 +325,8 @@ class _Execution:
         self._scope.__enter__()
         return self
 
-    def __exit__(self, error_class: object, error: BaseException | None, _traceback: object) -> bool:
-        self._scope.__exit__(error_class)
+    def __exit__(self, error_class: object, error: BaseException | None, traceback: object) -> bool:
+        self._scope.__exit__(error_class, error, traceback)
         if isinstance(error, Exception) and not isinstance(error, _NO_REPLIES):
             self.error = error
         return self.error is not None
@@ -280,7 +337,9 @@ def perform_call(node: Node, request: Request) -> Generator[Any, Any, Any]:
     yield
     text, fault, reply = repr(request), _choose_fault(node), None
     if fault == DELAY:
-        _send_late(node, request)
+        scope = _get_scope()
+        assert scope is not None
+        _send_late(scope.node, node, request, "lose")
     elif fault != LOST_REQUEST:
         result = None
         with _Execution() as execution:  # the method is called here, where the audit of sets finds it
@@ -312,16 +371,23 @@ def _choose_fault(node: Node) -> Fault:
     return fault
 
 
-def _send_late(node: Node, request: Request) -> None:
+def _send_late(client: Node | None, node: Node, request: Request, fault: str, earlier: int = 0) -> None:
     """A node may have a remote method that is also named `send`."""
-    scope = _get_scope()
-    assert scope is not None
-    origin = Caller(scope.node, _count_crashes(scope.node))
-    number = require_run(node).read(node.layout.budgets["lose"])
-    if scope.node is None:
-        Node.send(node, node, AnonymousLateRequest(request=request, origin=origin, number=number))
+    origin = Caller(client, _count_crashes(client))
+    serial = fault, require_run(node).read(node.layout.budgets[fault]), earlier
+    if client is None:
+        Node.send(node, node, AnonymousLateRequest(request=request, origin=origin, serial=serial))
     else:
-        Node.send(scope.node, node, LateRequest(request=request, origin=origin, number=number))
+        Node.send(client, node, LateRequest(request=request, origin=origin, serial=serial))
+
+
+def abandon_requests(client: Node) -> None:
+    """Lose or delay each request of a node that is crashing, unless its method has run."""
+    delayed = Counter[str]()
+    for node, request in client.layout.processes.list_requests(client):
+        if choose((LOST_REQUEST, DELAY)) == DELAY:
+            _send_late(client, node, request, "crash", delayed[f"{node}.{request}"])
+            delayed[f"{node}.{request}"] += 1
 
 
 _LATE_HANDLER: Final = """

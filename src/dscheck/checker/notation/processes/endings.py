@@ -110,7 +110,7 @@ def _awaits_request(paused: Paused) -> bool:
 
 def is_idle(stack: Stack) -> bool:
     """Return whether a task waits for its next request. It may do so as the first thing in a helper."""
-    if not stack.running.position.awaited and stack.primitive != "Queue.get":
+    if not stack.running.position.awaited and not stack.awaits_job:
         return False
     for call in reversed(stack.shown_calls):
         code = find_code(call.function)

@@ -22,8 +22,9 @@ from dscheck.checker.notation.adapters import DequeWatch
 from dscheck.checker.notation.classes import is_object
 from dscheck.checker.notation.introspection import Storable
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.blocks import HIDDEN
-from dscheck.checker.notation.processes.calls import perform_call
+from dscheck.checker.notation.processes.calls import Request, perform_call
 from dscheck.checker.notation.processes.generators import (
     Copyable,
     Frame,
@@ -50,6 +51,7 @@ class Position(NamedTuple):
 
 UNNAMED: Final = Position(None)
 DONE: Final = Position("done", may_step=False)
+_WAITS_FOR_JOBS: Final = ("Queue.receive", "Consumer.poll", "Informer.wait_for_change")
 _DEEP_RECURSION: Final = 10
 
 
@@ -147,13 +149,25 @@ class Stack(NamedTuple):
         return self.calls[-1].function is perform_call
 
     @property
-    def request(self) -> str:
-        """The remote call that it has made, and that has not run yet; or empty."""
+    def pending_request(self) -> tuple[Node, Request] | None:
+        """The remote call that it has made, and that has not run yet."""
         call = self.calls[-1]
         values = dict(zip(call.site.names, call.frame[1:], strict=False))
         if not self.is_in_remote_call or "request" not in values:
-            return ""
-        return f"{values['node']}.{values['request']}"
+            return None
+        return values["node"], values["request"]
+
+    @property
+    def request(self) -> str:
+        """The text of that call, or empty."""
+        return ".".join(map(str, self.pending_request or ()))
+
+    @property
+    def awaits_job(self) -> bool:
+        """Whether it takes an item from a queue of asyncio, or from a service."""
+        functions = (call.function for call in self.calls)
+        of_services = {one.__qualname__ for one in functions if str(one.__module__).startswith(SERVICES)}
+        return self.primitive == "Queue.get" or not of_services.isdisjoint(_WAITS_FOR_JOBS)
 
     def identify(self) -> tuple[str, ...]:
         reference, frame = self.running.copyable

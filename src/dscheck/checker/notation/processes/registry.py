@@ -11,7 +11,9 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.notation.processes.calls import Request
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
+    from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.notation.run import Collection, Place
 
 Cell = TypeVar("Cell", bound="Place | Collection")
@@ -65,10 +67,22 @@ class Processes:
             if problem := paused.explain_recursion(place):
                 raise ModelError(problem) from None
 
+    def list_requests(self, node: Node) -> Iterator[tuple[Node, Request]]:
+        """Yield the remote calls that the processes of a node have made, and that have not run yet."""
+        model = node.layout.model
+        for place, process in self.places.items():
+            if place.owner is node and process.observe(model, place.arguments, "calls", _has_request):
+                stacks = process.read(model, place.arguments).list_stacks()
+                yield from filter(None, (stack.pending_request for stack in stacks))
+
     def restart(self, node: Node) -> None:
         for place, process in self.places.items():
             if place.owner is node:
                 process.write(node.layout.model, place.arguments, process.initial)
+
+
+def _has_request(paused: Paused) -> bool:
+    return any(stack.pending_request for stack in paused.list_stacks())
 
 
 def exclude_processes(variables: Iterable[tuple[Cell, T]]) -> Iterator[tuple[Cell, T]]:

@@ -56,8 +56,16 @@ def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
     if result.stop == "depth":
         yield f"depth at most {result.depth}"
     yield from describe_zero_budgets(model)
-    if model.layout.remote_nodes and model.layout.processes and "lose" not in model.layout.budgets:
-        yield 'no call times out (add budget("lose", 1))'
+    yield from _describe_missing_faults(model)
+
+
+def _describe_missing_faults(model: Model) -> Iterator[str]:
+    layout = model.layout
+    has_crashes = layout.can_happen("crash")
+    if layout.remote_nodes and layout.processes and "lose" not in layout.budgets:
+        yield f'no call times out{", even at a crash" if has_crashes else ""} (add budget("lose", 1))'
+    if has_crashes and (names := [one.name for one in layout.processes if one.node_index is None]):
+        yield f"no crash of {' or '.join(names)} (add a node as a parameter)"
 
 
 def describe_bounds(model: Model) -> Iterator[str]:

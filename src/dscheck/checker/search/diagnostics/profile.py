@@ -11,6 +11,7 @@ from dscheck.checker.rules.profiler import Fallback, MethodCost
 from dscheck.common.formatting import format_duration
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import escape_unprintable
+from dscheck.common.user_frames import is_dscheck, is_service_file
 
 _MIN_PYTHON_SECONDS: Final = 1.0
 _MIN_SHARE: Final = 0.1
@@ -51,7 +52,8 @@ def format_slowest(costs: Sequence[MethodCost], python_seconds: float) -> str:
 def format_summary_rows(costs: Sequence[MethodCost], python_seconds: float) -> Iterator[tuple[str, str]]:
     if costs:
         yield "slowest", format_slowest(costs, python_seconds)
-        if source := _read_source(_find_cause(costs[0])):
+        cause = _find_cause(costs[0])
+        if not is_dscheck(cause.file) and not is_service_file(cause.file) and (source := _read_source(cause)):
             yield "change", source
 
 

@@ -120,7 +120,7 @@ class Idleness:
 
     def _awaits_work(self, place: ProcessPlace, index: int) -> bool:
         stacks = self._list_waiting(place, index)
-        stacks = [one for one in stacks if not one.running.position.awaited and one.primitive != "Queue.get"]
+        stacks = [one for one in stacks if not one.running.position.awaited and not one.awaits_job]
         if any(one.running.awaits_future and one.primitive not in _NOTIFICATIONS for one in stacks):
             return False
         key = place, self._graph.states[index][self._graph.slots[place]]

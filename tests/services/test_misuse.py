@@ -1,0 +1,122 @@
+"""Mistakes in the use of any service, which would make a wrong design hold."""
+
+import pytest
+
+from dscheck import Model, ModelError, Node, Verdict, budget, eventually, explore, param, process, var
+from dscheck.checker.search.lint import process_graph
+from dscheck.cli.model_errors import located_errors
+from dscheck.common.errors import DscheckError
+from dscheck.services import Informer, Log, MariaDB, Postgres, Queue, Store
+
+pytestmark = pytest.mark.slow
+
+
+class Worker(Node): ...
+
+
+class Base(Model):
+    def setup(self):
+        [self.db] = self.make(Postgres, 1, "db")
+        [self.store] = self.make(Store, 1, "store")
+        [self.informer] = self.make(Informer, 1, "informer")
+        [self.queue] = self.make(Queue, 1, "queue")
+        [self.log] = self.make(Log, 1, "log")
+        self.db.create_table("t")
+        self.informer.watch(self.store)
+
+
+CALLS = {
+    "insert": lambda model: model.db.insert("t", v=1),
+    "delete": lambda model: model.db.transaction().delete("t"),
+    "commit": lambda model: model.db.transaction().commit(),
+    "receive": lambda model: model.queue.receive(),
+    "poll": lambda model: model.log.subscribe("group").poll(),
+    "get_cached": lambda model: model.informer.get_cached("k"),
+}
+
+
+@pytest.mark.parametrize("name", CALLS)
+def test_a_call_without_await_or_yield_from_is_refused(name):
+    class Coroutine(Base):
+        @process
+        async def run(self):
+            CALLS[name](self)
+
+    class Generator(Base):
+        @process
+        def run(self):
+            yield
+            CALLS[name](self)
+
+    for model in (Coroutine, Generator):
+        with pytest.raises(ModelError, match=rf"{name}\(...\) \(test_misuse.py, line \d+\) never runs"):
+            explore(model())
+
+
+@pytest.mark.parametrize("is_in_subclass", [False, True])
+@pytest.mark.parametrize(
+    ("service", "typed", "meant"),
+    [
+        (Store, "stale_read", "stale_reads"),
+        (Store, "failover", "failovers"),
+        (Queue, "max_delivery", "max_deliveries"),
+        (Log, "partition", "partitions"),
+        (MariaDB, "snapshot_isolated", "snapshot_isolation"),
+    ],
+)
+def test_a_misspelt_setting_is_refused(service, typed, meant, is_in_subclass):
+    class Misspelt(Model):
+        def setup(self):
+            [node] = self.make(type("Own", (service,), {typed: 1} if is_in_subclass else {}), 1, "s")
+            node.region = "west"
+            if not is_in_subclass:
+                setattr(node, typed, 1)
+
+    with pytest.raises(ModelError, match=f"s1.{typed} is no setting of .*did you mean `{meant}`"):
+        explore(Misspelt())
+
+
+def test_an_error_names_the_line_that_calls_the_service():
+    class Misusing(Base):
+        @process
+        async def run(self):
+            await self.db.select("t", nowait=True)
+
+    with pytest.raises(DscheckError, match=r"test_misuse.py, line \d+, in run: select"), located_errors():
+        explore(Misusing())
+
+
+class FollowUp(Model):
+    """A worker whose first job publishes another."""
+
+    crashes: int = budget("crash", 1)
+    order: str = param("any")
+    is_done: bool = var(False)
+
+    def setup(self):
+        [self.queue] = self.make(Queue, 1, "queue")
+        self.queue.timeouts, self.queue.order = 0, self.order
+        self.queue.publish("first")
+        self.make(Worker, 1, "w")
+
+    @process
+    async def work(self, w: Worker):
+        while True:
+            message = await self.queue.receive()
+            if message.body == "first":
+                await self.queue.publish("second")
+            else:
+                self.is_done = True
+            await self.queue.ack(message)
+
+    @eventually
+    def finishes(self):
+        return self.is_done
+
+
+@pytest.mark.parametrize("order", ["any", "strict"])
+@pytest.mark.parametrize("has_graph", [True, False])
+def test_a_worker_that_waits_for_a_message_is_not_accused(monkeypatch, has_graph, order):
+    if not has_graph:
+        monkeypatch.setattr(process_graph, "MAX_STATES", 1)
+    assert explore(FollowUp(order=order), strict=True).verdict is Verdict.HOLDS
