@@ -81,6 +81,28 @@ class KeepsAll(IdempotentReceiver):
     def mark_processed(self, r, number):
         r.remembered.add(number)
 """
+_RETRY = """\
+from dscheck import *
+from dscheck.services import Store
+
+class Retry(Model):
+    losses: int = budget("lose", 1)
+
+    def setup(self):
+        [self.store] = self.make(Store, 1, "store")
+
+    @process
+    def count(self):
+        try:
+            yield from self.store.increment("n")
+        except TimeoutError:
+            yield from self.store.increment("n")
+
+    @always
+    def counts_once(self):
+        return self.store.data.get("n", 0) <= 1
+"""
+
 _ADAPTER = """\
 import json, sys
 
@@ -112,6 +134,7 @@ FILES = {
     "lamps.py": _MODELS,
     "pair.py": _PAIR,
     "receiver.py": _RECEIVER,
+    "retry.py": _RETRY,
     "adapter.py": _ADAPTER,
     "node.py": _NODE,
     "intact.sh": "test -s up.jsonl",
@@ -145,6 +168,7 @@ COMMANDS = {
         (1, "explore lamps.py:Unfair"),
         (1, "explore lamps.py:Lamps --deadlock"),
         (1, "explore lamps.py:Dim --deadlock --keep-going"),
+        (1, "explore retry.py"),
         (3, "explore lamps.py:Lamps --walks 2"),
         (0, "explore CommitsOnMajority --depth 4"),
         (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),

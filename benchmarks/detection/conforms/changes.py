@@ -13,7 +13,6 @@ from typing import Any, Final
 from dscheck import Model, ModelError
 from dscheck._engine import Search
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.rules.faults import can_happen
 from dscheck.checker.rules.instances import Instance
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.system import System
@@ -68,7 +67,7 @@ def _list_edges(instance: Model, model: Model, depth: int | None) -> Edges:
 
     def is_step_of_model(step: Instance) -> bool:
         if step.kind == "fault":
-            return can_happen(model.layout, "partition" if step.name == "heal" else step.name)
+            return model.layout.can_happen("partition" if step.name == "heal" else step.name)
         return step.name in methods
 
     system = System(instance, properties=(), only=is_step_of_model)
