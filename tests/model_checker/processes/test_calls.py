@@ -238,6 +238,18 @@ def test_each_request_of_a_crashed_caller_is_lost_or_late():
     assert {value for value, seen in ends if seen == "0"} == {"0", "1", "2"}
 
 
+def test_a_request_to_the_node_itself_ends_with_its_crash():
+    class Local(Base):
+        crashes: int = budget("crash", 1)
+
+        @process
+        def run(self, store: Store):
+            if not (yield from store.get()):
+                yield from store.add()
+
+    assert list_states(Local(), "store1.value")[1] == {("1",)}
+
+
 def test_the_report_names_the_faults_that_a_crash_does_not_cause():
     class Nodeless(Model):
         crashes: int = budget("crash", 1)

@@ -145,7 +145,10 @@ def called_method() -> str | None:
 
 
 def must_await(helper: Callable[P, T]) -> Callable[P, T]:
-    """Mark a helper that makes remote calls, so that a missing `await` or `yield from` is an error."""
+    """Mark a generator that makes remote calls, so that a call without `await` or `yield from` is an error.
+
+    An `async def` needs no mark, and gets a warning instead.
+    """
 
     @wraps(helper)
     def call_helper(*arguments: P.args, **keywords: P.kwargs) -> T:
@@ -382,10 +385,10 @@ def _send_late(client: Node | None, node: Node, request: Request, fault: str, ea
 
 
 def abandon_requests(client: Node) -> None:
-    """Lose or delay each request of a node that is crashing, unless its method has run."""
+    """Lose or delay each request of a node that is crashing, unless it has run, or is to that node itself."""
     delayed = Counter[str]()
     for node, request in client.layout.processes.list_requests(client):
-        if choose((LOST_REQUEST, DELAY)) == DELAY:
+        if node is not client and choose((LOST_REQUEST, DELAY)) == DELAY:
             _send_late(client, node, request, "crash", delayed[f"{node}.{request}"])
             delayed[f"{node}.{request}"] += 1
 
