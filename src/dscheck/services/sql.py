@@ -157,7 +157,7 @@ class _Statements:
 class Sql(_Statements, Node):
     """An SQL database. Use one of its subclasses, `Postgres` or `MariaDB`, which have the isolation levels.
 
-    Example::
+    For example:
 
         [self.db] = self.make(Postgres, 1, "db")        # in setup
         self.db.create_table("jobs", unique=["name"])
@@ -365,7 +365,7 @@ class Sql(_Statements, Node):
 class Transaction(_Statements):
     """The result of `Sql.transaction`, with the same statements as the database.
 
-    `async with` commits it, or rolls it back on an exception. A generator calls these methods itself::
+    `async with` commits it, or rolls it back on an exception. A generator calls these methods itself:
 
         tx = self.db.transaction()
         yield from tx.insert("jobs", name="a")

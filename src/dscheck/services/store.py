@@ -51,7 +51,7 @@ class _Event(NamedTuple):
 class Store(Node):
     """A key-value or object store, such as Redis, etcd, S3, DynamoDB or the Kubernetes API.
 
-    Example::
+    For example:
 
         [self.store] = self.make(Store, 1, "store")    # in setup
         self.store.data["count"] = 0
@@ -312,7 +312,7 @@ class Store(Node):
 class Informer(Node):
     """A node with a cache that follows a `Store` through watches, like a Kubernetes controller.
 
-    Example::
+    For example:
 
         class Controller(Informer):
             @process
