@@ -54,6 +54,8 @@ class Passes:
         self._area = area
         self._folder = folder
         self._is_worker = hasattr(config, "workerinput")
+        self._stop_file = os.environ.get("DSCHECK_STOP_FILE", "")
+        """Read once, since a test may set another for the runs that it starts."""
         self._inputs = Inputs(area)
         packages = sorted({(package.name, package.version) for package in distributions()})
         variables = [os.environ.get(name) for name in _VARIABLES]
@@ -106,7 +108,7 @@ class Passes:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo) -> Iterator[None]:
         report = yield
-        if os.path.exists(os.environ.get("DSCHECK_STOP_FILE", "")):
+        if os.path.exists(self._stop_file):
             raise KeyboardInterrupt
         _fail_if_package_is_missing(report)
         if call.when == "teardown":
