@@ -17,7 +17,15 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.models import at_revision
 
 RELEASES = Path(__file__).with_name("releases")
-LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2, "fc367ae2": 2, "fdc8d38d": 2, "5d55dcdb": 2}
+LATEST_REVISION = {
+    "998f328": 1,
+    "f25ede26": 2,
+    "ec7474ab": 2,
+    "fc367ae2": 2,
+    "fdc8d38d": 2,
+    "5d55dcdb": 2,
+    "b97c86de": 2,
+}
 RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
 
 
