@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 SCHEMA: Final = CHECKPOINT.schema
-_ENCODING: Final = 3
+_ENCODING: Final = 4
 """The version of the way in which values are numbered. A manifest without one has version 1."""
 _RESTARTED: Final = "restarted"
 _MANIFEST_SHAPE: Final = {
