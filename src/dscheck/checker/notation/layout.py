@@ -484,7 +484,11 @@ class Layout:
         if (empty := variable.empty) is not None:
             has_positions = isinstance(empty, OrderedDict) or self.precision.keeps_order(name_holder(place))
             collection = replace(
-                collection, empty=empty, has_positions=has_positions, declared_keys=tuple(variable.initial)
+                collection,
+                empty=empty,
+                has_positions=has_positions and not variable.is_unordered,
+                is_unordered=variable.is_unordered,
+                declared_keys=tuple(variable.initial),
             )
         self._collections[place] = collection
         # An open set or a dict starts with places for its initial members only.

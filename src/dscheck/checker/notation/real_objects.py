@@ -160,6 +160,10 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
             held[None if variable.owner is layout.model else variable.owner, variable.name] = value
     kept, of_globals = layout.globals.kept, layout.globals.filled
     shared = in_order(_find_sharing_variables(layout, held))
+    for node, name in shared:
+        if layout.variable(node or layout.model, name).is_unordered:
+            entries = held[node, name]
+            entries.update({key: entries.pop(key) for key in in_order(entries.keys())})
     objects = (*map(held.__getitem__, shared), *(one.value for one in kept), *of_globals)
     names, positions = tuple(one.name for one in kept), _find_positions(of_globals, objects)
     links = Links(tuple(shared), pack_whole(objects), names, positions) if objects else None

@@ -70,6 +70,13 @@ class Collection:
     """Whether it is a dict whose entries record the order of its keys."""
     declared_keys: tuple[Any, ...] = ()
     """The keys of a dict's initial value."""
+    is_unordered: bool = False
+    """Whether it is a dict whose order of keys is declared not to matter."""
+
+    @property
+    def loses_order(self) -> bool:
+        """Whether it is a dict whose order of keys may matter, although states do not record it."""
+        return self.empty is not None and not (self.has_positions or self.is_unordered)
 
     def sort(self, members: Iterable[Any]) -> list[Any]:
         """Return some keys in the order that stands for all: the declared ones, and then the others."""
@@ -357,7 +364,7 @@ class Run(ABC):
 
     def arrange(self, keys: list[Any], holder: Place | Collection) -> list[Any]:
         """Return the keys of a dict variable or table, or in the audit of their order a permutation."""
-        if len(keys) < 2 or self.key_orders is None:
+        if len(keys) < 2 or self.key_orders is None or (type(holder) is Collection and holder.is_unordered):
             return keys
         self.has_met_order = True
         variation = current_variation.get()

@@ -85,6 +85,16 @@ def volatile(initial: T, *, fixed_keys: bool = True) -> T:
     return cast(T, _declare(initial, durable=False, fixed_keys=fixed_keys))
 
 
+def unordered(variable: T) -> T:
+    """Mark a dict variable of a service whose code never observes the order of its keys.
+
+    No precision records that order, and no audit tries others: ``_sockets = unordered(volatile({}))``.
+    """
+    assert isinstance(variable, DictVariable)
+    variable.is_unordered = True
+    return variable
+
+
 def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variable:
     initial = _drop_empty_subclass(initial)
     variable, content = _choose_kind(initial, durable=durable, fixed_keys=fixed_keys), _unwrap(initial)
@@ -194,6 +204,8 @@ class Variable(VariableBase):
     """Whether reading it returns the value at its place, instead of a proxy."""
     is_declared_durable = False
     """Whether it was declared with `durable` instead of `var`, which suggests that nodes should crash."""
+    is_unordered = False
+    """Whether it was marked with `unordered`."""
     is_hidden = False
     """Whether it is that of a process, which only a layout lists."""
     empty: dict[Any, Any] | None = None

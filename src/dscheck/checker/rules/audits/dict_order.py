@@ -355,7 +355,7 @@ class DictOrderAudit:
         layout = self._system.model.layout
         if layout.precision.keeps_sharing:
             return self._varies_identity
-        has_dicts = any(dict_.empty is not None and not dict_.has_positions for dict_ in layout.collections)
+        has_dicts = any(collection.loses_order for collection in layout.collections)
         has_listed_keys = has_dicts and (self._has_met_order or bool(self._direct_runs.kept))
         return bool(
             has_listed_keys or self._orders.count or self._orders.reordered_tables or self._varies_identity

@@ -88,7 +88,7 @@ class KeyUses:
         return is_split or not self._is_dict_variable(label) or bool(self._list_packed(label))
 
     def _is_dict_variable(self, label: str) -> bool:
-        dicts = (one for one in self._layout.collections if one.empty is not None and not one.has_positions)
+        dicts = (one for one in self._layout.collections if one.loses_order)
         return label in map(name_holder, dicts)
 
     def _keeps_order(self, label: str) -> bool:
