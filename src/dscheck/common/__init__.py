@@ -27,6 +27,7 @@
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
     limits.py            time and memory limits
+    phases.py            divides the CPU time among nested phases
     resources.py         default limits, and tuning of the garbage collector
     interrupts.py        Ctrl-C
     jobs.py              pools of threads and processes

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import json
 import linecache
 from collections.abc import Mapping
 from dataclasses import replace
+from importlib import import_module
+from itertools import count
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from dscheck import Model, Node, Result, action, always, explore, param, require, var
+from dscheck import Model, Node, Result, action, always, eventually, explore, param, require, var
+from dscheck.checker.rules import phases
 from dscheck.checker.search.diagnostics import profile
 from dscheck.cli.output.progress import format_search_progress
+from dscheck.common.phases import Phase
 from support.command import dscheck
 
 
@@ -124,6 +130,81 @@ def test_command_prints_the_table() -> None:
     lines = dscheck("explore", "two_phase_commit", "--profile").output.splitlines()
     start = next(index for index, line in enumerate(lines) if line.split()[:3] == ["method", "time", "share"])
     assert "two_phase_commit.py:" in lines[start + 1]
+
+
+@pytest.mark.slow
+def test_rows_of_the_command_add_up_to_its_cpu_time(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    clock = count(1000)
+    for module in ("dscheck.common.phases", "dscheck.cli.commands.explore"):
+        monkeypatch.setattr(import_module(module), "read_cpu_seconds", lambda: next(clock))
+    output = dscheck("explore", "two_phase_commit", "--profile", "--json", tmp_path / "out.json").output
+    table = [line.rsplit(maxsplit=3) for line in output.partition("CPU time  share\n")[2].splitlines()]
+    rows = {name.strip(): float(seconds.replace(",", "")) for name, seconds, _, _ in table}
+    assert rows.pop("total") == sum(rows.values()) == next(clock) - 1
+    assert rows[phases.START_UP] == 1000
+    cost = json.loads((tmp_path / "out.json").read_text())["cost"]
+    assert {row["phase"] for row in cost["phases"]} == set(rows)
+    assert sum(row["cpu_seconds"] for row in cost["profile"]) == pytest.approx(rows[phases.METHODS])
+
+
+class Overflowing(Pool):
+    @always
+    def is_small(self) -> bool:
+        return self.total() < 2
+
+
+class Filling(Pool):
+    @eventually
+    def is_busy(self) -> bool:
+        return self.total() > 0
+
+
+class Reordering(Model):
+    cell: dict[str, int] = var({})
+
+    @action
+    def take_first(self) -> None:
+        self.cell.update(a=0, b=0)
+        self.cell[next(iter(self.cell))] = 1
+
+    @action
+    def move_to_end(self) -> None:
+        self.cell["a"] = self.cell.pop("a", 0)
+        self.cell.setdefault("b", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "options", "expected"),
+    [
+        (Pool, {}, [phases.SETUP, phases.ANALYSES, phases.ENGINE, phases.METHODS, phases.WARNINGS]),
+        (Pool, {"symmetry": "on"}, [phases.SYMMETRY]),
+        (Pool, {"depth": 2}, [phases.WALKS]),
+        (Pool, {"engine": "auto"}, [phases.ENGINE, phases.METHODS]),
+        (Overflowing, {}, [phases.COUNTEREXAMPLE]),
+        (Filling, {}, [phases.LIVENESS]),
+        (Reordering, {}, [phases.DISCARDED]),
+    ],
+)
+def test_each_kind_of_work_has_a_phase(
+    model: type[Model], options: dict[str, Any], expected: list[str]
+) -> None:
+    assert set(expected) <= set(explore(model, **options).phases)
+
+
+def test_audits_have_the_times_of_their_phases() -> None:
+    result = explore(Pool())
+    assert result.audit_seconds["hidden state"] == result.phases["audit of hidden state"]
+    assert phases.DISCARDED not in result.phases
+
+
+def test_progress_line_names_a_running_audit() -> None:
+    numbers = {"depth": 1, "states": 2, "frontier": 0, "python_calls": 3, "seconds": 1.0}
+    with Phase(phases.ORDERED_SEARCH), phases.auditing("proxies"):
+        counters = profile.Counters(numbers)
+    line = format_search_progress(profile.update_counters(counters, {"depth": 7}))
+    assert line.startswith("the search with ordered keys:  depth 7")
+    assert format_search_progress(profile.Counters(numbers)).startswith("depth 1")
 
 
 def test_parameter_named_profile_stays_the_models(tmp_path: Path) -> None:

@@ -42,5 +42,6 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     reduction/          merges states by symmetry or by a @view
     audits/             checks that methods depend only on the state
     divergence.py       the error for a method whose runs differ although their reads were the same
+    phases.py           names the phases of a search, for its profile
     profiler.py         measures the cost of each method
 """

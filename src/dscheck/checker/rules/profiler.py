@@ -13,7 +13,8 @@ from __future__ import annotations
 
 import sys
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from inspect import unwrap
 from math import log2
@@ -21,6 +22,8 @@ from time import perf_counter
 from types import FrameType
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.rules import phases
+from dscheck.common.phases import Phase
 from dscheck.common.user_frames import is_dscheck, is_user_code
 
 if TYPE_CHECKING:
@@ -59,6 +62,8 @@ class MethodCost:
     """Those of its direct runs that the engine has made itself."""
     fallbacks: tuple[Fallback, ...] = ()
     """The most frequent first."""
+    cpu_seconds: float = 0.0
+    """Its part of the CPU time of all runs, which is divided in proportion to `seconds`."""
 
 
 @dataclass
@@ -109,6 +114,20 @@ class Tally:
 class Profiler:
     def __init__(self) -> None:
         self.tallies: defaultdict[str, Tally] = defaultdict(Tally)
+        self._cpu_seconds = 0.0
+
+    @contextmanager
+    def running_methods(self) -> Iterator[None]:
+        """Measure the CPU time of a batch of runs. A phase for each run would slow the search."""
+        phase = Phase(phases.METHODS)
+        try:
+            with phase:
+                yield
+        finally:
+            self._cpu_seconds += phase.own_seconds
+
+    def estimate_cpu_seconds(self, tally: Tally) -> float:
+        return self._cpu_seconds * tally.seconds / (sum(one.seconds for one in self.tallies.values()) or 1.0)
 
     def tally_of(self, instance: Instance) -> Tally:
         if instance.name not in self.tallies:
@@ -147,6 +166,7 @@ def list_costs(profilers: Iterable[tuple[str, Profiler]]) -> tuple[MethodCost, .
             *tally.find_costliest_line(),
             tally.compiled_runs,
             tally.fallbacks,
+            profiler.estimate_cpu_seconds(tally),
         )
         for prefix, profiler in profilers
         for name, tally in profiler.tallies.items()

@@ -29,6 +29,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
@@ -54,6 +55,7 @@ from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import Observe, State, state_at
 from dscheck.common.errors import ModelError, user_code
+from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -112,7 +114,6 @@ class System(CompiledModel):
         self.set_order_undecided: list[str] = []
         """The methods that it has tested only on a sample."""
         self._properties, self._only, self._seed = properties, only, seed
-        self.audit_seconds: dict[str, float] = {}
         self._unsplit = unsplit
         self._tried_splitting: set[str] = set()
         self._narrowing_trials: Counter[str] = Counter()
@@ -182,9 +183,9 @@ class System(CompiledModel):
         if self.encoding.loops is not None:
             self.encoding.loops.check_counts()
         self._check_split_orders()  # also before the audits, which Ctrl-C may end
-        with self.timing_audit("proxies"):
+        with phases.auditing("proxies"):
             self.stand_in_audit.run(path, budget, mode)
-        with self.timing_audit("the order of keys"):
+        with phases.auditing("the order of keys"):
             if self._permutations is not None:
                 self.encoding.key_orders.add_images(
                     [one.map_value for one in self._permutations.transpositions]
@@ -192,16 +193,10 @@ class System(CompiledModel):
             self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
         self._check_split_orders()
         if self.spec is not None:
-            self.spec.stand_in_audit.run((), budget, mode)
-            self.spec.dict_order_audit.run((), states, budget, mode=mode)
-
-    @contextmanager
-    def timing_audit(self, subject: str) -> Iterator[None]:
-        started = monotonic()
-        try:
-            yield
-        finally:
-            self.audit_seconds[subject] = monotonic() - started
+            with phases.auditing("proxies"):
+                self.spec.stand_in_audit.run((), budget, mode)
+            with phases.auditing("the order of keys"):
+                self.spec.dict_order_audit.run((), states, budget, mode=mode)
 
     def estimate_value_bytes(self) -> int:
         """Return about how much memory the values of variables take, and the results of direct runs."""
@@ -267,7 +262,8 @@ class System(CompiledModel):
     def _timed(self) -> Iterator[None]:
         started = monotonic()
         try:
-            yield
+            with self.profiler.running_methods():
+                yield
         finally:
             self.python_seconds += monotonic() - started
 
@@ -286,7 +282,8 @@ class System(CompiledModel):
         from dscheck.checker.rules.conjunctions.trees import list_conjuncts
 
         self._tried_splitting.add(method.name)
-        added = list(map(self._add_tree, list_conjuncts(self, method.trees, state)))
+        with Phase(phases.ANALYSES):
+            added = list(map(self._add_tree, list_conjuncts(self, method.trees, state)))
         if self.may_narrow:
             self.narrowed |= {conjunct: self.instances[conjunct].perform for conjunct in added}
         # The checks come after all conjuncts, so that a violation is not reported as an asymmetry.
@@ -397,7 +394,8 @@ class System(CompiledModel):
 
     def _update_permutations(self) -> None:
         if self._permutations is not None:
-            self._permutations.update()
+            with Phase(phases.SYMMETRY):
+                self._permutations.update()
         if self.spec is not None:
             self.spec._update_permutations()
 

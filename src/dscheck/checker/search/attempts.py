@@ -28,6 +28,7 @@ from dscheck.checker.notation.precision import (
     raise_precision,
     with_precision,
 )
+from dscheck.checker.rules import phases
 from dscheck.checker.search import ordered_search
 from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.auto_walks import AutoWalks
@@ -37,6 +38,7 @@ from dscheck.checker.search.omissions import find_failed, omit_properties
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.limits import Budget, Progress
+from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
     from dscheck.checker.search.walk_parts import DividedWalks
@@ -76,12 +78,11 @@ class Attempts:
             return first.result
         started = self.budget.elapsed()
         try:
-            result = self._decide_orders(first, request)
+            with Phase(phases.ORDERED_SEARCH, is_whole=True):
+                result = self._decide_orders(first, request)
         except KeyboardInterrupt:  # the first result remains valid, with its assumption
             result = first.result
-        seconds = self.budget.elapsed() - started
-        audit_seconds = {**first.result.audit_seconds, "the search with ordered keys": seconds}
-        return replace(result, seconds=first.result.seconds + seconds, audit_seconds=audit_seconds)
+        return replace(result, seconds=first.result.seconds + self.budget.elapsed() - started)
 
     def _decide_orders(self, first: _Attempt, request: Request) -> Result:
         model, exploration, result = first
@@ -156,7 +157,12 @@ class Attempts:
 
                 exploration = DividedWalks(model, current, budget, self.threads, self.pool)
             try:
-                result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
+                # The search counts as discarded, unless it turns out to be the last.
+                with Phase(phases.DISCARDED, is_whole=True) as phase:
+                    result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
+                    name = None if result is None else find_failed(model, request, result.finding)
+                    if result is not None and name is None and not exploration.needs_tracked_runs:
+                        phase.name, phase.is_whole = phases.OTHER, False
             except CannotSplit as error:
                 if unsplit is None or error.labels <= unsplit:
                     raise
@@ -176,7 +182,7 @@ class Attempts:
             # Each of these repeats the search from the start, so the checkpoint must begin again too.
             if exploration.needs_tracked_runs:
                 request = replace(request, direct="off")
-            elif (name := find_failed(model, request, result.finding)) is not None:
+            elif name is not None:
                 failed = [*failed, name]
             else:
                 return _Attempt(model, exploration, replace(result, failed_advisory=tuple(failed)))

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
@@ -76,15 +77,15 @@ class Auditor:
         if labels and self._request.walks is not None and report.stop in ("walks", "states"):
             raise NeedsPrecision("a method may depend on the order of keys", Precision(labels))
         try:
-            with system.timing_audit("hidden state"):
+            with phases.auditing("hidden state"):
                 footprints = system.audit(
                     AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
                 )
-            with system.timing_audit("`is`"):
+            with phases.auditing("`is`"):
                 self._audit_identity(system, report)
             self.needs_tracked_runs |= self._must_track_cached_results(system, report, mode)
             if not (self.needs_tracked_runs or are_mistakes_skipped.get()):
-                with system.timing_audit("the order of sets"):
+                with phases.auditing("the order of sets"):
                     self._audit_sets(system, report, stored, mode)
         except KeyboardInterrupt:  # the result of the search remains valid
             return

@@ -15,9 +15,11 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.rules import phases
 from dscheck.checker.search.forecast import estimate_work, forecast_states, is_growing
 from dscheck.checker.search.request import UNLIMITED_WALKS
 from dscheck.common.limits import enforce_limits
+from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
@@ -112,7 +114,8 @@ class AutoWalks:
             from dscheck.checker.search.paused_walks import PausedWalks  # most searches need none
 
             self._walks = PausedWalks(self._model, self._adapt_request(), self._engine_budget, self._workers)
-        self._walks.advance(total_work, self._report_progress)
+        with Phase(phases.WALKS, is_whole=True):
+            self._walks.advance(total_work, self._report_progress)
 
     def _adapt_request(self) -> Request:
         request, length = self._request, self._request.length

@@ -23,6 +23,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
@@ -37,6 +38,7 @@ from dscheck.checker.search.result_building import FinishedSearch, PythonWork, a
 from dscheck.common.account import Doubt
 from dscheck.common.errors import ControlFlow
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
+from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.audits.dict_order import DictOrderAudit
@@ -107,7 +109,8 @@ class Exploration:
         self._engine_budget = Budget(Limits(seconds=self._seconds and self._seconds * share))
         self._model, self._request, self._workers = model, request, workers
         self._checkpoint, self._pool = checkpoint, pool
-        self._surroundings = Surroundings.find(model)
+        with Phase(phases.ANALYSES):
+            self._surroundings = Surroundings.find(model)
         """For searches in several threads, it is `prepared` before any of them begins."""
         self._discarded_calls = 0
         """The Python calls of the systems that `_prepare` has replaced."""
@@ -158,14 +161,18 @@ class Exploration:
                 self._budget.watchdog = enforced.watchdog
                 if enforced.watchdog is not None:
                     enforced.watchdog.on_poll = long_calls.request_sample
-                self._compile_model()
+                with Phase(phases.ANALYSES):
+                    self._compile_model()
                 # `report` stays None if the guess at the symmetry has changed. That is also so after an error
                 # in a reduced search, which `fall_back_on_error` catches to give up the reduction.
                 while report is None:
-                    with self._reduction.fall_back_on_error():
-                        self._prepare()
-                        report = self._run_engine(on_progress)
-                        report = self._reduction.accept_or_refine(self._system, self._search, report)
+                    with Phase(phases.ENGINE) as phase:
+                        with self._reduction.fall_back_on_error():
+                            self._prepare()
+                            report = self._run_engine(on_progress)
+                            report = self._reduction.accept_or_refine(self._system, self._search, report)
+                        if report is None and self._system.has_symmetry:
+                            phase.name = phases.DISCARDED
                     if report is None and self._checkpoint is not None:
                         self._checkpoint.restart(self._reduction.saved_form)
                 if report.finding is None:
@@ -197,7 +204,8 @@ class Exploration:
         walks, system = self._auto_walks, self._system
         if walks is not None and walks.violation is not None and self._paused_report is not None:
             return walks.report_violation(system, self._paused_report)
-        result = add_verdict(system, self._build_result(report, stop, liveness), self._view_doubt)
+        with Phase(phases.REPORT):
+            result = add_verdict(system, self._build_result(report, stop, liveness), self._view_doubt)
         if walks is None or self.needs_tracked_runs:
             return result
         assert isinstance(report, Report)
@@ -362,9 +370,10 @@ class Exploration:
 
         assert self._search is not None
         seconds, trees = self._engine_budget.seconds_left, self._refutable_formulas
-        self._prefix_result = check_prefixes(
-            self._system, self._search, trees, seconds=seconds, memory=self._request.memory
-        )
+        with Phase(phases.LIVENESS):
+            self._prefix_result = check_prefixes(
+                self._system, self._search, trees, seconds=seconds, memory=self._request.memory
+            )
 
     def _check_liveness(
         self, report: Report | SymbolicReport, progress: Callable[[dict[str, int]], None] | None
@@ -383,15 +392,16 @@ class Exploration:
             return LivenessResult(report.stop, names)
         limits: dict[str, Any] = {"memory": self._request.memory, "seconds": self._engine_budget.seconds_left}
         bounded = report.stop == "exhausted" and report.pruned > 0
-        if not isinstance(report, Report):
-            from dscheck.checker.search.symbolic import liveness as symbolic  # imported lazily
+        with Phase(phases.LIVENESS):
+            if not isinstance(report, Report):
+                from dscheck.checker.search.symbolic import liveness as symbolic  # imported lazily
 
-            liveness = symbolic.check_liveness(report.sets, bounded=bounded, progress=progress, **limits)
-        else:
-            assert self._search is not None
-            liveness = check_liveness(
-                self._system, self._search, bounded=bounded, progress=progress, **limits
-            )
+                liveness = symbolic.check_liveness(report.sets, bounded=bounded, progress=progress, **limits)
+            else:
+                assert self._search is not None
+                liveness = check_liveness(
+                    self._system, self._search, bounded=bounded, progress=progress, **limits
+                )
         if liveness.stop == "exhausted" and report.stop == "depth":
             # No counterexample lies within the depth. That decides a safety formula up to that depth, like an
             # invariant, unless the formula applied to no run (`vacuous`). All other properties stay open.
@@ -414,7 +424,8 @@ class Exploration:
 
             assert isinstance(report, Report)
             audit = ViewAudit(self._system, self._search, self._quotient, self._request, self._budget)
-            self._view_doubt = audit.find_doubt(report)
+            with phases.auditing("the view"):
+                self._view_doubt = audit.find_doubt(report)
 
     def _build_result(
         self, report: Report | SymbolicReport, stop: str, liveness: LivenessResult | None

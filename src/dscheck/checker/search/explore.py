@@ -19,6 +19,7 @@ from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import with_precision
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.attempts import Attempts
@@ -42,6 +43,7 @@ from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
+from dscheck.common.phases import Phase
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 
 if TYPE_CHECKING:
@@ -160,7 +162,7 @@ def explore(
         allow_vacuous: report "holds" even if a @bound kept a property from being tested.
         strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
             A violation that walks find beyond `depth` makes the verdict "violated".
-        profile: print the time of each method with the result, and include it in the JSON.
+        profile: print the CPU time of each phase and method with the result, and include it in the JSON.
         verbose: also report the first and last state, every failing guard, and internal statistics.
         all_steps: print a long counterexample without folding its repeated rounds.
         hide: the variables and processes whose changes the printed trace leaves out.
@@ -179,28 +181,38 @@ def explore(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     arguments = dict(locals())  # all parameters by name, since there is no other local yet
+    with Phase(phases.OTHER) as whole:
+        result = _set_up_and_search(arguments)
+    return replace(result, phases=whole.seconds, audit_seconds=phases.select_audits(whole.seconds))
+
+
+def _set_up_and_search(arguments: Mapping[str, Any]) -> Result:
+    """`arguments` are those of `explore`, by name."""
     setup = _Setup(arguments)
     try:
-        model = setup.resolve(model, params)
-        request = build_request(type(model), arguments)
-        request = _fit_engine(model, request, has_checkpoint=checkpoint is not None)
-        # Engines that run at the same time each need their own instance.
-        models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
+        with Phase(phases.SETUP):
+            model = setup.resolve(arguments["model"], arguments["params"])
+            request = build_request(type(model), arguments)
+            request = _fit_engine(model, request, has_checkpoint=arguments["checkpoint"] is not None)
+            # Engines that run at the same time each need their own instance.
+            models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
-        return replace(stopped.result.with_warnings_accounted(strict=strict), shows_profile=profile)
-    if hide:  # a wrong name is refused before the search
+        result = stopped.result.with_warnings_accounted(strict=arguments["strict"])
+        return replace(result, shows_profile=arguments["profile"])
+    progress, raise_on_interrupt = arguments["progress"], arguments["raise_on_interrupt"]
+    if hide := arguments["hide"]:  # a wrong name is refused before the search
         from dscheck.checker.traces.trace import select_variables
 
         places = (place for place in model.layout.places if place.within is None)
         select_variables(hide, list(map(str, (*places, *model.layout.collections))))
-    with connected(cluster) as machines, collect_garbage_rarely():
+    with connected(arguments["cluster"]) as machines, collect_garbage_rarely():
         pool = None
         if machines:
             from dscheck.checker.search.worker_pool import WorkerPool
 
-            pool = WorkerPool(machines, workers, memory)
+            pool = WorkerPool(machines, arguments["workers"], arguments["memory"])
         search = _Search(from_arguments(RunOptions, arguments), pool, setup.seconds)
-        if keep_going:
+        if request.keep_going:
             return search.keep_going(models, request, progress, raise_on_interrupt=raise_on_interrupt)
         if raise_on_interrupt:
             return raise_if_interrupted(lambda: search.run(models, request, progress))

@@ -23,7 +23,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.properties import COUNTED
-from dscheck.checker.search.diagnostics.profile import Counters
+from dscheck.checker.search.diagnostics.profile import update_counters
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.invocation import build_invocation
 from dscheck.checker.search.omissions import FAILED_ADVISORY, find_failed, list_advisory
@@ -102,7 +102,7 @@ class KeepGoing:
 
     def _report_progress(self, progress: Progress, counters: Mapping[str, float]) -> None:
         violations = sum(len(_list_failed(result)) for result in self._results)
-        progress(Counters({**counters, "violations": violations}, getattr(counters, "slowest", "")))
+        progress(update_counters(counters, {"violations": violations}))
 
     # -- the result
 

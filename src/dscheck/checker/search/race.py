@@ -17,7 +17,7 @@ from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
-from dscheck.checker.search.diagnostics.profile import Counters
+from dscheck.checker.search.diagnostics.profile import update_counters
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interrupt
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
@@ -161,7 +161,7 @@ def _poll(done: SimpleQueue[_Runner], runners: list[_Runner], progress: Progress
         explicit, symbolic = (runner.counters for runner in runners)
         if progress is not None and explicit:
             nodes = {"nodes": symbolic["nodes"]} if "nodes" in symbolic else {}
-            progress(Counters({**explicit, **nodes}, getattr(explicit, "slowest", "")))
+            progress(update_counters(explicit, nodes))
         return []
 
 

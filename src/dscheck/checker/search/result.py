@@ -14,7 +14,7 @@ from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.search.diagnostics.coverage import describe_coverage
-from dscheck.checker.search.diagnostics.profile import tabulate_audits, tabulate_costs, tabulate_fallbacks
+from dscheck.checker.search.diagnostics.profile import tabulate_costs, tabulate_fallbacks, tabulate_phases
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.reports.caveats import format_warnings
 from dscheck.checker.search.reports.headline import checks_nothing, format_headline
@@ -117,7 +117,7 @@ class Result(SearchOutcome):
         if self.shows_profile:
             yield tabulate_costs(self.profile)
             yield from tabulate_fallbacks(self.profile)
-            yield from tabulate_audits(self.audit_seconds)
+            yield from tabulate_phases(self.phases)
 
     def _draw_properties(self) -> str:
         from dscheck.common.report.html import render_block  # slow to import, and seldom needed
@@ -195,7 +195,7 @@ class Result(SearchOutcome):
                 "bytes_per_state": round(self.bytes_per_state, 2),
                 "nodes": self.nodes,
                 "cluster": None if self.cluster is None else asdict(self.cluster),
-                **({"profile": [asdict(cost) for cost in self.profile]} if self.shows_profile else {}),
+                **(self._profile_json() if self.shows_profile else {}),
             },
         }
         if self.request.keep_going:
@@ -206,6 +206,14 @@ class Result(SearchOutcome):
                 "unfinished": self.unfinished,
             }
         return to_plain_json(data, self.origin.former_names)
+
+    def _profile_json(self) -> dict[str, Any]:
+        return {
+            "profile": [asdict(cost) for cost in self.profile],
+            "phases": [
+                {"phase": name, "cpu_seconds": round(spent, 3)} for name, spent in self.phases.items()
+            ],
+        }
 
     def _trace_summary_json(self) -> dict[str, Any]:
         if self.trace is None:

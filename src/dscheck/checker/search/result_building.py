@@ -14,6 +14,7 @@ from dscheck.checker.notation.inheritance import explain_violation
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
@@ -45,6 +46,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget
+from dscheck.common.phases import Phase
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -160,7 +162,6 @@ class FinishedSearch:
             python_calls=self.python.calls,
             python_seconds=self.python.seconds,
             profile=self.python.costs,
-            audit_seconds=system.audit_seconds,
             audited=self.auditor.footprints,
             audit_is_complete=self.auditor.is_complete,
             seconds=report.previous_seconds if isinstance(report, Report) else 0.0,
@@ -229,7 +230,8 @@ class FinishedSearch:
             build_graph = partial(self._build_process_graph, report) if is_small else None
             mistakes = chain(stuck.find_stuck_processes(self.system, store, report, build_graph), mistakes)
         try:
-            return tuple(dict.fromkeys(mistakes))
+            with Phase(phases.WARNINGS, is_whole=True):
+                return tuple(dict.fromkeys(mistakes))
         except KeyboardInterrupt:  # the result of the search remains valid
             return ("the search for mistakes in the model was interrupted",)
 
@@ -260,7 +262,8 @@ class FinishedSearch:
         seconds = self.budget.seconds_left
         from dscheck.checker.search.counterexample import build_counterexample
 
-        return build_counterexample(self.system, report, seconds=seconds, minimize=self.keeps_states)
+        with Phase(phases.COUNTEREXAMPLE, is_whole=True):
+            return build_counterexample(self.system, report, seconds=seconds, minimize=self.keeps_states)
 
 
 def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, int | None]:

@@ -119,9 +119,11 @@ class SearchOutcome(ModelOutcome):
     profile: tuple[MethodCost, ...] = field(default=(), compare=False)
     """That time by method, largest first."""
     audit_seconds: Mapping[str, float] = field(default_factory=dict, compare=False)
-    """The time of each audit after the search, by its subject."""
+    """The CPU time of each audit after the search, by its subject."""
+    phases: Mapping[str, float] = field(default_factory=dict, compare=False)
+    """The CPU time of the call of `explore`, divided among its phases. It includes all threads."""
     shows_profile: bool = False
-    """Whether the text and the JSON include `profile`."""
+    """Whether the text and the JSON include `profile` and `phases`."""
     audit_is_complete: bool
     """Whether the audit has finished. It repeats runs of methods, to detect their use of globals and the
     like.

@@ -27,12 +27,14 @@ from itertools import count
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import resident_bytes
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.system import System
 from dscheck.checker.search import walks
-from dscheck.checker.search.diagnostics.profile import Counters
+from dscheck.checker.search.diagnostics.profile import update_counters
 from dscheck.checker.search.result_building import add_verdict
 from dscheck.checker.search.walk_totals import COUNTERS, Part, add_counters, add_results, name_stop
 from dscheck.common.limits import Budget, Progress
+from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -61,8 +63,8 @@ class DividedWalks:
         self._progress: Progress | None = None
         self._finished: dict[str, float] = dict.fromkeys(COUNTERS, 0)
         """The counters of the explorations that this process has finished."""
-        self._slowest = ""
-        """The text about the slowest methods in the latest progress report."""
+        self._latest: Mapping[str, float] = {}
+        """The latest progress report of this process, whose texts also serve for its children."""
         self._interruption = ""
         """The `stop` of the total if the walks were ended from outside an exploration, such as "interrupted".
         """
@@ -123,8 +125,8 @@ class DividedWalks:
 
     def _report(self, counters: Mapping[str, float]) -> None:
         assert self._progress is not None
-        self._slowest = getattr(counters, "slowest", "")
-        self._progress(Counters({**counters, **add_counters([self._finished, counters])}, self._slowest))
+        self._latest = counters
+        self._progress(update_counters(counters, add_counters([self._finished, counters])))
 
     def _take_part(self, numbers: range) -> Part:
         """Take walks with an empty cache, and with another one whenever that is full."""
@@ -192,7 +194,8 @@ class DividedWalks:
             take_part=self._take_part,
             report=self._report_children,
         )
-        children.take(self._model, ranges, parts)
+        with Phase(phases.FORKED_WALKS):
+            children.take(self._model, ranges, parts)
         self._interruption = children.interruption
 
     def _become_child(self, progress: Progress, processes: int) -> None:
@@ -208,7 +211,7 @@ class DividedWalks:
         if self._progress is not None:
             counters = add_counters([self._finished, *of_children])
             counters |= {"frontier": 0, "bytes": 0, "seconds": self._budget.elapsed()}
-            self._progress(Counters(counters, self._slowest))
+            self._progress(update_counters(self._latest, counters))
 
 
 def _divide(numbers: range, first_size: int) -> Iterator[range]:

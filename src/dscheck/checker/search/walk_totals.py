@@ -102,6 +102,7 @@ def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
             cost = replace(
                 earlier,
                 seconds=earlier.seconds + cost.seconds,
+                cpu_seconds=earlier.cpu_seconds + cost.cpu_seconds,
                 tracked_runs=earlier.tracked_runs + cost.tracked_runs,
                 direct_runs=earlier.direct_runs + cost.direct_runs,
                 compiled_runs=earlier.compiled_runs + cost.compiled_runs,

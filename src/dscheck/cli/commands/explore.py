@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import pairwise
@@ -11,7 +11,9 @@ from typing import Any, Final
 import click
 
 from dscheck.checker.notation.model import Model
+from dscheck.checker.rules import phases
 from dscheck.checker.search.checkpoint import CheckpointError, require_resumable
+from dscheck.checker.search.diagnostics.profile import tabulate_phases
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.request import UNLIMITED_WALKS, DeferredModel, Request, RunOptions, build_request
@@ -36,6 +38,8 @@ from dscheck.cli.size_advice import advise_larger_sizes, advise_walks, warn_if_t
 from dscheck.common import shared_options
 from dscheck.common.formatting import join_with_and
 from dscheck.common.options import Option, OptionError
+from dscheck.common.phases import Phase, read_cpu_seconds
+from dscheck.common.report.text import format_table
 from dscheck.common.text import Line
 
 _outputs = Outputs(
@@ -82,6 +86,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     property is violated, a counterexample is printed; for an invariant it is a shortest one. The search ends
     there, unless --keep-going is given.
     """
+    start_up = read_cpu_seconds()
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
@@ -101,16 +106,31 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     if is_resumed(ctx):
         result = _with_full_paths(result)
     use_stderr = _outputs.uses_stdout(output_files)
-    show(result.lines(), err=use_stderr)
-    if result and result.stop == "exhausted":  # it holds in all reachable states
-        show(advise_larger_sizes(model, params, ctx.params["model"]), err=use_stderr)
-    show(advise_walks(result, model, ctx.params), err=use_stderr)
-    _outputs.write(result, output_files)
+    with Phase(phases.REPORT) as printing:
+        show(replace(result, phases={}).lines(), err=use_stderr)  # the table of phases must come last
+        if result and result.stop == "exhausted":  # it holds in all reachable states
+            show(advise_larger_sizes(model, params, ctx.params["model"]), err=use_stderr)
+        show(advise_walks(result, model, ctx.params), err=use_stderr)
+    result = _add_phases(result, {phases.START_UP: start_up, **printing.seconds})
+    with Phase(phases.REPORT) as writing:
+        _outputs.write(result, output_files)
+    if result.shows_profile:
+        for table in tabulate_phases(_add_phases(result, writing.seconds).phases):
+            show([Line("plain", ""), *format_table(table)], err=use_stderr)
     diagrams = [str(output_files[name]) for name in _SINGLE_TRACE_FORMATS if name in output_files]
     if diagrams and len(result.violations) > 1 and result.trace is not None:
         fix = "for another, save the result with --json FILE, and use dscheck replay FILE --violation NAME"
         show([Line("note", f"only the first violation is in {join_with_and(diagrams)}; {fix}")], err=True)
     ctx.exit(result.exit_code)
+
+
+def _add_phases(result: Result, added: Mapping[str, float]) -> Result:
+    """Add phases of the command. What is left of the process's CPU time so far is in the phase "other"."""
+    seconds = {name: spent for name, spent in result.phases.items() if name != phases.OTHER}
+    for name, spent in added.items():
+        seconds[name] = seconds.get(name, 0.0) + spent
+    seconds[phases.OTHER] = max(read_cpu_seconds() - sum(seconds.values()), 0.0)
+    return replace(result, phases=seconds)
 
 
 def _with_full_paths(result: Result) -> Result:

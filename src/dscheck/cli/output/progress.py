@@ -140,6 +140,8 @@ def format_search_progress(counters: Mapping[str, float]) -> str:
     parts.append(format_duration(seconds))
     if slowest := getattr(counters, "slowest", ""):
         parts.insert(2, f"slowest: {slowest}")  # near the start, since a terminal cuts off the end
+    if activity := getattr(counters, "activity", ""):
+        parts.insert(0, f"{activity}:")
     if "counterexample" in counters:
         parts.insert(0, f"a walk found a violation in {plural(int(counters['counterexample']), 'step')}")
     if violations := counters.get("violations"):

@@ -79,7 +79,8 @@ class DirectRunner:
         if not self._is_possible or (executor := self._take_executor()) is None:
             return
         try:
-            timings = self._answer(executor, batch, is_audit=False)
+            with system.profiler.running_methods():
+                timings = self._answer(executor, batch, is_audit=False)
         finally:
             system.python_seconds += (seconds := monotonic() - started)
         counts = batch.count_runs()

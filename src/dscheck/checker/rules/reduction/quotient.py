@@ -89,7 +89,7 @@ class Quotient:
             if not self._covers_messages:
                 return self._merge(first, keys)
             system.python_calls += len(keys)
-            with system.profiler.tallies[self.name]:
+            with system.profiler.running_methods(), system.profiler.tallies[self.name]:
                 if system.surroundings is None:
                     return self._merge(first, self._complete_keys(keys))
                 return self._merge(first, system.surroundings.watch(None, self._complete_keys, keys))

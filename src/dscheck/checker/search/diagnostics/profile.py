@@ -1,14 +1,16 @@
-"""Text for the costs of a model's methods: in the progress line, in the summary, and as a table."""
+"""Text for the costs of a search's methods and phases: in the progress line, the summary, and tables."""
 
 from __future__ import annotations
 
 import linecache
 from collections.abc import Iterator, Mapping, Sequence
+from copy import copy
 from pathlib import PurePath
 from typing import Final
 
+from dscheck.checker.rules import phases
 from dscheck.checker.rules.profiler import Fallback, MethodCost
-from dscheck.common.formatting import format_duration
+from dscheck.common.phases import list_running_phases
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import escape_unprintable
 from dscheck.common.user_frames import is_dscheck, is_service_file
@@ -21,12 +23,21 @@ _MAX_SOURCE_LENGTH: Final = 80
 
 
 class Counters(dict[str, float]):
-    """The argument of a progress callback. Callbacks expect only numbers, so `slowest` is not an entry."""
+    """The argument of a progress callback. Callbacks expect only numbers, so texts are not entries."""
 
-    def __init__(self, numbers: Mapping[str, float], slowest: str) -> None:
+    def __init__(self, numbers: Mapping[str, float], slowest: str = "") -> None:
         super().__init__(numbers)
         self.slowest = slowest
         """The result of `format_slowest` if Python takes most of the time; otherwise empty."""
+        self.activity = next(filter(phases.is_audit, list_running_phases()), "")
+        """The audit or second search that is running; empty during the search itself."""
+
+
+def update_counters(counters: Mapping[str, float], numbers: Mapping[str, float]) -> Counters:
+    """Return a copy with these numbers added or replaced, and with the same texts."""
+    updated = copy(counters) if isinstance(counters, Counters) else Counters(counters)
+    updated.update(numbers)
+    return updated
 
 
 def is_mostly_python(python_seconds: float, seconds: float) -> bool:
@@ -64,7 +75,7 @@ def tabulate_costs(costs: Sequence[MethodCost]) -> Table:
     for cost in costs:
         cells = [
             cost.name,
-            format_duration(cost.seconds),
+            _format_seconds(cost.cpu_seconds),
             f"{cost.seconds / total:.0%}",
             f"{cost.tracked_runs:,}",
             f"{cost.direct_runs:,}",
@@ -86,9 +97,21 @@ def tabulate_fallbacks(costs: Sequence[MethodCost]) -> Iterator[Table]:
         yield Table(["method", "runs in Python", "line", "reason"], rows, right_aligned=range(1, 2))
 
 
-def tabulate_audits(seconds: Mapping[str, float]) -> Iterator[Table]:
-    if rows := [Row([subject, format_duration(spent)]) for subject, spent in seconds.items()]:
-        yield Table(["audit of", "time"], rows, right_aligned=range(1, 2))
+def tabulate_phases(seconds: Mapping[str, float]) -> Iterator[Table]:
+    """Yield a table of the phases, largest first, and their sum. All rows have one unit, to be added up."""
+    if not seconds:
+        return
+    total = sum(seconds.values())
+    names = sorted(seconds, key=lambda name: (name == phases.OTHER, -seconds[name]))
+    rows = [
+        Row([name, _format_seconds(spent), f"{spent / (total or 1.0):.0%}"])
+        for name, spent in (*((name, seconds[name]) for name in names), ("total", total))
+    ]
+    yield Table(["phase", "CPU time", "share"], rows, right_aligned=range(1, 3))
+
+
+def _format_seconds(seconds: float) -> str:
+    return f"{seconds:,.3f} s"
 
 
 def _find_cause(cost: MethodCost) -> MethodCost | Fallback:

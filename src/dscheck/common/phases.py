@@ -1,0 +1,98 @@
+"""Divides the CPU time of the process among named, nested phases. Each moment counts for one phase.
+
+    with Phase("other") as whole:            whole.seconds
+        with Phase("engine"):                    engine    its time without the two phases in it
+            with Phase("methods"): ...           methods
+            with Phase("walks", is_whole=True):  walks     its time with the phase in it
+                with Phase("engine"): ...        other     the rest
+
+The time includes all threads, and each child process once it has ended. A thread that has a copy of the
+caller's context continues the caller's phases. While such threads run, the caller is taken to wait for them,
+and they share the time equally.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from contextvars import ContextVar
+from threading import get_ident
+from time import process_time
+from typing import Self
+
+_current: ContextVar[Phase | None] = ContextVar("the innermost phase", default=None)
+
+
+def read_cpu_seconds() -> float:
+    """Return the CPU time of this process since its start, with that of the children that have ended."""
+    times = os.times()
+    return process_time() + times.children_user + times.children_system
+
+
+class _Clock:
+    """Charges the time of an outermost phase to the phases that are running."""
+
+    def __init__(self) -> None:
+        self._owner, self._charged = get_ident(), read_cpu_seconds()
+        self._running: dict[int, Phase] = {}
+        """The innermost phase of each thread."""
+
+    def switch(self, phase: Phase | None) -> Phase | None:
+        """Let this thread go on in another phase, and return its former one."""
+        now, thread = read_cpu_seconds(), get_ident()
+        # The clock of a forked child starts again at zero.
+        spent, self._charged = max(now - self._charged, 0.0), now
+        busy = self._running.copy()
+        former = busy.get(thread)
+        if len(busy) > 1:
+            busy.pop(self._owner, None)
+        for running in busy.values():
+            running.own_seconds += spent / len(busy)
+        if phase is None:
+            self._running.pop(thread, None)
+        else:
+            self._running[thread] = phase
+        return former
+
+
+class Phase:
+    """A context manager, for one use. `name` and `is_whole` may be changed until the block ends."""
+
+    def __init__(self, name: str, *, is_whole: bool = False) -> None:
+        self.name = name
+        self.is_whole = is_whole
+        """Whether the phases in it count as its own time, and are not listed."""
+        self.own_seconds = 0.0
+        """Its time without the phases in it."""
+        self._inner: defaultdict[str, float] = defaultdict(float)
+
+    def __enter__(self) -> Self:
+        self._outer: Phase | None = _current.get()
+        self._clock: _Clock = _Clock() if self._outer is None else self._outer._clock
+        self._interrupted = self._clock.switch(self)
+        _current.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _current.set(self._outer)
+        self._clock.switch(self._interrupted)
+        if self._outer is not None:
+            for name, seconds in self.seconds.items():
+                self._outer._inner[name] += seconds
+
+    @property
+    def seconds(self) -> dict[str, float]:
+        """After its end: the time of each phase in it, in the order in which they ended, and its own."""
+        if self.is_whole:
+            return {self.name: self.own_seconds + sum(self._inner.values())}
+        return {**self._inner, self.name: self.own_seconds + self._inner.get(self.name, 0.0)}
+
+
+def list_running_phases() -> list[str]:
+    """Return the names of the phases around the caller, the outermost first."""
+    names: list[str] = []
+    phase = _current.get()
+    while phase is not None:
+        names.insert(0, phase.name)
+        phase = phase._outer
+    return names
