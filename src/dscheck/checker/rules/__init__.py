@@ -37,6 +37,7 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     members/            gives each member of a collection its own footprints
     variants.py         copies of a function with another body, for those two
     loop_helpers.py     rewrites a helper with a simple loop as a comprehension
+    python_functions.py what the functions of Python do with their arguments
     direct/             direct runs, for methods whose footprints are rarely reused
     compiler/           translates those methods, so that the engine can run them
     reduction/          merges states by symmetry or by a @view
