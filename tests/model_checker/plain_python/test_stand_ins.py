@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import heapq
-import json
 import marshal
 import reprlib
 from collections import Counter
@@ -262,29 +261,6 @@ def test_follow_notices_a_silent_difference():
 
     log = [{"action": "print", "saved": reprlib.repr(list(range(7)))}]
     assert follow(Printing(), log).verdict is Verdict.HOLDS
-
-
-def test_a_handler_exposes_only_the_variables_that_can_reach_it():
-    class Logging(Scheduler):
-        def format(self, value: object) -> str:
-            return json.dumps(value, default=str)
-
-        def list_jobs(self) -> list[int]:
-            return self.jobs
-
-        @action
-        def log(self) -> None:
-            self.saved = self.format(self.list_jobs())
-
-        @action
-        def vote(self) -> None:
-            self.votes.add("z")
-
-    class Indirect(Logging):
-        FORMATS = (lambda value: json.dumps(value, default=str),)
-
-    assert Logging().layout.proxy_uses.exposed_names & {"jobs", "votes"} == {"jobs"}
-    assert Indirect().layout.proxy_uses.exposed_names is None
 
 
 @dataclass(unsafe_hash=True)

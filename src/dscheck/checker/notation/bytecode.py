@@ -318,19 +318,21 @@ def may_call_type(code: CodeType) -> bool:
 
 
 def may_need_builtin_classes(code: CodeType) -> bool:
-    """Return whether a function may import a module, or use `vars` or an unbound method such as `list.sort`.
+    """Return whether a function may use `vars`, or an unbound method such as `list.sort`.
 
-    >>> [may_need_builtin_classes(compile(x, "", "exec")) for x in ("list(x)", "list.sort(x)", "import os")]
-    [False, True, True]
+    >>> [may_need_builtin_classes(compile(x, "", "exec")) for x in ("list.sort(x)", "dict.fromkeys(x)")]
+    [True, False]
     """
     if not is_bytecode_known():
-        return True
-    if any(_iter_having(code, "IMPORT_NAME")):
         return True
     classes = ("list", "dict", "set", "deque")
     return any(
         (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
-        or (step.argval in classes and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
+        or (
+            step.argval in classes
+            and after.opname in ("LOAD_ATTR", "LOAD_METHOD")
+            and after.argval != "fromkeys"
+        )
         for nested in nested_codes(code)
         if _has_any_name(nested, {"vars", *classes})  # decoding is slow
         for step, after in pairwise(_list_instructions(nested))

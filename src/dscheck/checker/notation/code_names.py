@@ -23,7 +23,8 @@ LOOKUPS = frozenset(("getattr", "attrgetter", "methodcaller", "vars", "globals",
 _MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
-_REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
+REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
+"""The classes that catch the error with which a library rejects a proxy."""
 _INSPECTORS = frozenset(("JSONEncoder", "pformat", "saferepr", "PrettyPrinter", "Hashable", "dir"))
 _IN_PLACE_OPERATORS = frozenset(("iadd", "iand", "ior", "isub", "ixor"))
 """A proxy cannot tell ``operator.ior(x, s.votes)``, which must change `x`, from ``x | s.votes``."""
@@ -75,6 +76,11 @@ def used_names(code: CodeType) -> frozenset[str]:
     return names | {_FREE_PREFIX + name for name in code.co_freevars}
 
 
+def is_generated_method(function: FunctionType) -> bool:
+    """Return whether it is a method of a dataclass or named tuple, which only stores and compares fields."""
+    return function.__code__.co_filename == "<string>" and function.__name__.startswith("__")
+
+
 def may_inspect_proxy(code: CodeType) -> bool:
     """Return whether a function might treat a proxy differently from a built-in container, without an error.
 
@@ -94,7 +100,7 @@ def may_catch_rejection(code: CodeType) -> bool:
     [False, True]
     """
     names = used_names(code)
-    return ("suppress" in names and not names.isdisjoint(_REJECTIONS)) or may_catch(code, _REJECTIONS)
+    return ("suppress" in names and not names.isdisjoint(REJECTIONS)) or may_catch(code, REJECTIONS)
 
 
 def find_setup_methods(cls: type) -> dict[str, list[FunctionType]]:

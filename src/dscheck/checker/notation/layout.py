@@ -97,7 +97,7 @@ class Layout:
         """What all runs so far have shown about shared containers."""
         self.code = ModelCode((model, *nodes), [*domains.values(), *assigned], self.precision)
         self.named = NamedObjects(self.code)
-        self.proxy_uses = ProxyUses(self.code, self.named)
+        self.proxy_uses = ProxyUses(self.code)
         self.singletons = SingletonWatch(self)
         self.globals = Globals(self)
         self.type_substitutes = self.proxy_uses.find_type_substitutes()

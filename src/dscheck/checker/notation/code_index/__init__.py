@@ -9,6 +9,8 @@ imported or where it is kept. The index may have too much. What it may lack, it 
     references.py      the edges: what one function, class, module or object refers to
     model_code.py      `ModelCode`, which follows them from a model
     bindings.py        query: the globals and constants that the code names
+    flows.py           query: the variables whose values can reach a statement
+    handlers.py        the blocks of a function whose errors it may hide
     proxy_uses.py      query: the variables whose proxies the code might notice
 
 Terms:

@@ -2,34 +2,77 @@
 
 from __future__ import annotations
 
+import ast
+from collections import deque
 from functools import cached_property
-from types import BuiltinFunctionType, FunctionType, ModuleType
+from types import FunctionType, MethodDescriptorType, WrapperDescriptorType
 from typing import Any, Final
 
 from dscheck.checker.notation.bytecode import may_need_builtin_classes
-from dscheck.checker.notation.code_index.bindings import NamedObjects
+from dscheck.checker.notation.code_index.flows import Flows
+from dscheck.checker.notation.code_index.handlers import are_handlers_explicit, is_inert, list_guarded
 from dscheck.checker.notation.code_index.libraries import find_module, find_package
 from dscheck.checker.notation.code_index.model_code import ModelCode
 from dscheck.checker.notation.code_index.references import Kind
-from dscheck.checker.notation.code_names import LOOKUPS, may_catch_rejection, may_inspect_proxy, used_names
-from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.code_names import (
+    is_generated_method,
+    may_catch_rejection,
+    may_inspect_proxy,
+    used_names,
+)
 from dscheck.checker.notation.type_calls import TypeSubstitutes
+from dscheck.common.syntax import find_definition
+from dscheck.common.user_frames import nested_codes
 
-_ACCEPT_PROXIES: Final = frozenset(
+_NEVER_REJECT: Final = frozenset(
     (
-        *("dscheck", "builtins", "abc", "enum", "typing", "dataclasses", "collections", "copy", "contextlib"),
-        *("itertools", "functools", "operator", "math", "fractions", "bisect", "heapq", "asyncio", "logging"),
+        *(
+            "dscheck",
+            "builtins",
+            "abc",
+            "enum",
+            "typing",
+            "dataclasses",
+            "collections",
+            "contextlib",
+            "types",
+        ),
+        *(
+            "itertools",
+            "functools",
+            "operator",
+            "math",
+            "numbers",
+            "fractions",
+            "asyncio",
+            "logging",
+            "types",
+        ),
     )
 )
+"""The packages that use an argument only through its methods, apart from `_CONVERTERS`."""
+_ACCEPT_PROXIES: Final = _NEVER_REJECT | {"copy", "bisect", "heapq"}
 """The packages that treat a proxy as the real object, or else raise."""
+_CONVERTERS: Final = frozenset(("asdict", "astuple"))
 _HARMLESS_SPECIAL: Final = frozenset(
-    ("__init__", "__post_init__", "__class__", "__name__", "__qualname__", "__setattr__")
+    (
+        *("__init__", "__post_init__", "__class__", "__name__", "__qualname__", "__setattr__"),
+        "__dataclass_fields__",
+        *("__code__", "__closure__", "__defaults__", "__globals__"),  # only functions have these
+    )
 )
+_CALLED_BY_STATEMENTS: Final = frozenset(
+    (
+        *("__new__", "__init__", "__post_init__", "__call__", "__await__"),
+        *("__enter__", "__exit__", "__aenter__", "__aexit__"),
+    )
+)
+"""The special methods that need a call, `await` or `with`."""
 
 
 class ProxyUses:
-    def __init__(self, code: ModelCode, named: NamedObjects) -> None:
-        self._code, self._named = code, named
+    def __init__(self, code: ModelCode) -> None:
+        self._code = code
         self._functions = code.list_functions(code.with_setup)
 
     def find_type_substitutes(self) -> TypeSubstitutes:
@@ -47,61 +90,99 @@ class ProxyUses:
     @cached_property
     def exposed_names(self) -> frozenset[str] | None:
         """The names of the variables whose proxy might give a wrong result without an error; None for all."""
-        has_library = any(map(self._uses_library, self._functions))
-        exposing = {
-            function
-            for function in self._functions
-            if may_inspect_proxy(function.__code__)
-            or (has_library and may_catch_rejection(function.__code__))
-            or id(function) in self._code.references.gaps
-        }
-        return self._find_given_names(exposing)
+        targets: dict[FunctionType, list[ast.stmt] | None] = {}
+        for function in self._functions:
+            has_gap = id(function) in self._code.references.gaps
+            if (
+                has_gap
+                and id(function) in self._code.reached
+                and {"eval", "exec"} & used_names(function.__code__)
+            ):
+                return None  # the evaluated code can name any variable
+            if has_gap or may_inspect_proxy(function.__code__):
+                targets[function] = None
+            elif may_catch_rejection(function.__code__) and self._has_rejecting_library:
+                guarded = self._list_guarded_statements(function)
+                if guarded != []:
+                    targets[function] = guarded
+        return self._flows.find_names(targets) if targets else frozenset()
 
     @cached_property
     def escaping_names(self) -> frozenset[str] | None:
         """The variables that may reach code which is not known to accept proxies; None for all."""
-        if self._code.gaps or any(self._is_unknown(binding.value) for binding in self._named.used):
+        if self._code.gaps:
             return None
-        return self._find_given_names(set(filter(self._may_call_unknown, self._functions)))
+        targets = dict.fromkeys(filter(self._may_call_unknown, self._functions))
+        return self._flows.find_names(targets) if targets else frozenset()
 
-    def _uses_library(self, function: FunctionType) -> bool:
-        """Return whether a function may call code that accepts only built-in containers."""
-        modules = (
-            find_module(value)
-            for value in self._code.list_named(function)
-            if type(value) in (ModuleType, FunctionType, BuiltinFunctionType)
+    @cached_property
+    def _flows(self) -> Flows:
+        return Flows(self._code)
+
+    # -- handlers that may hide a rejection
+
+    def _list_guarded_statements(self, function: FunctionType) -> list[ast.stmt] | None:
+        """Return the statements in which the function may hide a rejection; None for all."""
+        found = find_definition(function.__code__)
+        if found is None or not are_handlers_explicit(found[0]):
+            return None
+        shadowed = {*function.__globals__, *function.__code__.co_freevars}
+        for code in nested_codes(function.__code__):
+            shadowed.update(code.co_varnames, code.co_cellvars)
+        blocks = list_guarded(found[0])
+        risky = [
+            block for block in blocks if not is_inert(block, shadowed) or self._may_reject_implicitly(block)
+        ]
+        return [statement for block in risky for statement in block]
+
+    def _may_reject_implicitly(self, block: list[ast.stmt]) -> bool:
+        """Return whether a special method, or a property that the block names, may call such a library."""
+        names = {node.attr for one in block for node in ast.walk(one) if isinstance(node, ast.Attribute)}
+        for function in self._functions:
+            name = self._code.with_setup[id(function)].name
+            if name.startswith("__") and name not in _CALLED_BY_STATEMENTS:
+                names.add(name)
+        reached = self._code.calls.reach(names)
+        return any(self._code.with_setup[id(function)].name in reached for function in self._rejecting)
+
+    @cached_property
+    def _has_rejecting_library(self) -> bool:
+        """Such code may also be in a constant, as in `partial(heapq.heappush, ...)`."""
+        values = (reference.value for reference in self._code.iter_references(self._code.with_setup))
+        return bool(self._rejecting) or any(
+            callable(value) and self._is_from_other_package(value, _NEVER_REJECT) for value in values
         )
-        is_named = any(self._code.is_library(name) and find_package(name) != "dscheck" for name in modules)
-        return is_named or may_need_builtin_classes(function.__code__)
+
+    @cached_property
+    def _rejecting(self) -> list[FunctionType]:
+        """The functions that may call code which accepts only built-in containers."""
+        return [
+            function
+            for function in self._functions
+            if self._uses_other_package(function, _NEVER_REJECT)
+            or may_need_builtin_classes(function.__code__)
+        ]
+
+    # -- libraries
 
     def _may_call_unknown(self, function: FunctionType) -> bool:
-        if function.__code__.co_filename == "<string>" and function.__name__.startswith("__"):
-            return False  # a generated method of a dataclass
+        if is_generated_method(function):
+            return False
+        special = {name for name in used_names(function.__code__) if name.startswith("__")}
+        return bool(special - _HARMLESS_SPECIAL) or self._uses_other_package(function, _ACCEPT_PROXIES)
+
+    def _uses_other_package(self, function: FunctionType, packages: frozenset[str]) -> bool:
+        """Return whether a function may use a library besides these, also through a constant."""
         names = used_names(function.__code__)
-        special = {name for name in names if name.startswith("__") or name in ("asdict", "astuple")}
-        imports = self._code.references.imported.get(function, set())
-        if special - _HARMLESS_SPECIAL or imports - _ACCEPT_PROXIES:
+        imported = self._code.references.imported.get(function, set())
+        if not names.isdisjoint(_CONVERTERS) or set(map(find_package, imported)) - packages:
             return True
-        return any(map(self._is_unknown, self._code.list_named(function)))
+        values = self._code.list_named(function)
+        values += [value for name in names for value in self._code.list_by_name(name)]
+        return any(self._is_from_other_package(value, packages) for value in values)
 
-    def _is_unknown(self, value: Any) -> bool:
+    def _is_from_other_package(self, value: Any, packages: frozenset[str]) -> bool:
+        if type(value) in (MethodDescriptorType, WrapperDescriptorType):  # such as `list.sort`
+            return value.__objclass__ in (list, dict, set, deque)
         module = find_module(value)
-        return self._code.is_library(module) and find_package(module).lstrip("_") not in _ACCEPT_PROXIES
-
-    def _find_given_names(self, exposing: set[FunctionType]) -> frozenset[str] | None:
-        """A function gets a variable from its callers, or from what it or they call."""
-        if not exposing:
-            return frozenset()
-        graph, unnamed = self._code.calls, self._code.unnamed
-        names = {function: used_names(function.__code__) for function in self._functions}
-        sought = {function.__name__ for function in exposing}
-        if not all(map(mark_of, exposing)):  # `getattr` may give any helper
-            sought |= LOOKUPS
-        callers = graph.reach_backwards(sought)
-        exposing |= {function for function, used in names.items() if not callers.isdisjoint(used)}
-        called = {"setup"}.union(*names.values())
-        for function in exposing:  # a library may call a method that the model's code never names
-            if function in unnamed or not (function.__name__ in called or mark_of(function)):
-                return None
-        reached = graph.reach({name for function in exposing | unnamed for name in names[function]})
-        return frozenset(reached) if LOOKUPS.isdisjoint(reached) else None
+        return self._code.is_library(module) and find_package(module).lstrip("_") not in packages
