@@ -29,6 +29,7 @@ from dscheck import (
     volatile,
 )
 from dscheck.checker.notation.processes.cancellation import is_running_cancelled
+from dscheck.checker.notation.variables import unordered
 from dscheck.services.recovery import Recovering
 
 _IGNORED: Final = "to ignore the stale request"
@@ -139,11 +140,13 @@ class Queue(Node):
 
     _entries: tuple[Entry, ...] = var(())
     _timeouts_so_far: int = var(0)
-    _receipts: dict[Receipt, Literal["open", "retired"]] = var({})
+    _receipts: dict[Receipt, Literal["open", "retired"]] = unordered(var({}), counts_order=True)
     """The receipts in use. The consumer of an open one waits for a message, or works on it. A retired one is
     that of a failed call, and stays in use for a retry or a late request."""
-    _current: dict[Receipt, None] = volatile({})
+    _current: dict[Receipt, None] = unordered(volatile({}), counts_order=True)
     """The receipts of the deliveries that are not stale. A set would need an audit of its order."""
+    _attached: dict[Receipt, None] = unordered(var({}))
+    """The receipts that `_entries` has. After an `ack`, its client reads this instead of all messages."""
 
     @property
     def messages(self) -> list[Any]:
@@ -330,6 +333,8 @@ class Queue(Node):
         )
 
     def _find(self, receipt: Receipt) -> int | None:
+        if receipt not in self._attached:
+            return None
         return next((index for index, entry in enumerate(self._entries) if receipt in entry.receipts), None)
 
     def _revoke(self, message: Delivery) -> int | None:
@@ -351,6 +356,9 @@ class Queue(Node):
         self._replace(index, self._entries[index]._replace(deliveries=None, state="dead"))
 
     def _replace(self, index: int, *entries: Entry) -> None:
+        for receipt in self._entries[index].receipts:
+            self._attached.pop(receipt, None)
+        self._attached.update({receipt: None for entry in entries for receipt in entry.receipts})
         self._entries = (*self._entries[:index], *entries, *self._entries[index + 1 :])
 
     def _pick(self, indices: list[int]) -> int:
@@ -429,7 +437,8 @@ class MemoryQueue(SpecificQueue, Recovering):
     def _load_from_disk(self) -> None:
         if not self.is_durable:
             print(f"the messages {self.messages} are lost")
-            self._entries = ()
+            while self._entries:
+                self._replace(0)
 
     def _list_candidates(self) -> list[int]:
         self._wait_for_recovery()

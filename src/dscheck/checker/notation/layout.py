@@ -483,11 +483,13 @@ class Layout:
         collection = Collection(place.owner, place.name, elements, place.key)
         if (empty := variable.empty) is not None:
             has_positions = isinstance(empty, OrderedDict) or self.precision.keeps_order(name_holder(place))
+            is_counted = variable.counts_order and self.precision.keeps_all_orders
+            is_unordered = variable.is_unordered and not is_counted
             collection = replace(
                 collection,
                 empty=empty,
-                has_positions=has_positions and not variable.is_unordered,
-                is_unordered=variable.is_unordered,
+                has_positions=has_positions and not is_unordered,
+                is_unordered=is_unordered,
                 declared_keys=tuple(variable.initial),
             )
         self._collections[place] = collection

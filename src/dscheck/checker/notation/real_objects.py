@@ -161,7 +161,8 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
     kept, of_globals = layout.globals.kept, layout.globals.filled
     shared = in_order(_find_sharing_variables(layout, held))
     for node, name in shared:
-        if layout.variable(node or layout.model, name).is_unordered:
+        declared = layout.variable(node or layout.model, name)
+        if declared.is_unordered and not declared.counts_order:
             entries = held[node, name]
             entries.update({key: entries.pop(key) for key in in_order(entries.keys())})
     objects = (*map(held.__getitem__, shared), *(one.value for one in kept), *of_globals)

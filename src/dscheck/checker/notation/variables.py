@@ -85,13 +85,15 @@ def volatile(initial: T, *, fixed_keys: bool = True) -> T:
     return cast(T, _declare(initial, durable=False, fixed_keys=fixed_keys))
 
 
-def unordered(variable: T) -> T:
+def unordered(variable: T, *, counts_order: bool = False) -> T:
     """Mark a dict variable of a service whose code never observes the order of its keys.
 
     No precision records that order, and no audit tries others: ``_sockets = unordered(volatile({}))``.
+    With `counts_order`, a precision that records all orders records this one too, as a release has done. That
+    keeps the counts of states that users have pinned.
     """
     assert isinstance(variable, DictVariable)
-    variable.is_unordered = True
+    variable.is_unordered, variable.counts_order = True, counts_order
     return variable
 
 
@@ -206,6 +208,8 @@ class Variable(VariableBase):
     """Whether it was declared with `durable` instead of `var`, which suggests that nodes should crash."""
     is_unordered = False
     """Whether it was marked with `unordered`."""
+    counts_order = False
+    """The argument of `unordered`."""
     is_hidden = False
     """Whether it is that of a process, which only a layout lists."""
     empty: dict[Any, Any] | None = None

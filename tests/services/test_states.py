@@ -1,0 +1,109 @@
+"""How the states of queues, logs and stores are stored: their counts, their footprints and their symmetry."""
+
+from contextlib import suppress
+
+import pytest
+
+from dscheck import Model, Node, Verdict, always, budget, explore, param, process, services, var
+from dscheck.checker.notation.precision import Precision, with_precision
+
+pytestmark = pytest.mark.slow
+
+
+class Worker(Node): ...
+
+
+class Design(Model):
+    service: str = param("Queue")
+    size: int = param(2)
+    crashes: int = budget("crash", 0)
+    losses: int = budget("lose", 0)
+
+    def make_service(self):
+        self.make(Worker, self.size, "w")
+        return self.make(getattr(services, self.service), 1, "s")[0]
+
+
+class Jobs(Design):
+    is_done: bool = var(False)
+
+    def setup(self):
+        self.queue = self.make_service()
+        self.queue.is_durable = True
+        self.queue.publish("job")
+
+    @process
+    async def work(self, w: Worker):
+        with suppress(TimeoutError):
+            message = await self.queue.receive()
+            if message.redelivered:
+                self.is_done = True
+                await self.queue.ack(message)
+            else:
+                await self.queue.nack(message)
+
+    @always
+    def keeps_the_job(self):
+        return self.is_done or bool(self.queue.messages)
+
+
+def count(model, **options):
+    result = explore(model, audit="none", auto_walks=False, **options)
+    assert result.verdict is Verdict.HOLDS
+    return result.states, result.transitions
+
+
+RELEASED_COUNTS = [
+    (Jobs, {"service": "Queue", "losses": 1}, (598, 1385)),
+    (Jobs, {"service": "RabbitMQ", "crashes": 1}, (2585, 5684)),
+    (Jobs, {"service": "Beanstalkd", "crashes": 1}, (2530, 6099)),
+    (Jobs, {"service": "SQS", "size": 3}, (6455, 19640)),
+    (Jobs, {"service": "SQSFifo", "losses": 1}, (1987, 4692)),
+]
+
+
+@pytest.mark.parametrize(("design", "parameters", "counts"), RELEASED_COUNTS)
+def test_equal_workers_are_symmetric_and_have_the_released_counts(design, parameters, counts):
+    assert count(design(**parameters), symmetry="on") == counts
+
+
+@pytest.mark.parametrize("recorded", ["keeps_all_orders", "keeps_sharing"])
+@pytest.mark.parametrize(("design", "counts"), [(Jobs, (171, 353))])
+def test_a_higher_precision_has_the_released_counts(design, counts, recorded):
+    assert count(with_precision(design(), Precision(**{recorded: True}))) == counts
+
+
+def count_runs(monkeypatch, cls, name, model):
+    """Return how many tracked runs call a method."""
+    calls, method = [], getattr(cls, name)
+
+    def spy(*arguments, **keywords):
+        calls.append(name)
+        return method(*arguments, **keywords)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(cls, name, spy)
+        count(model, direct="off", symmetry="off")
+    return len(calls)
+
+
+class Draining(Jobs):
+    jobs: int = param(2)
+
+    def setup(self):
+        self.queue = self.make_service()
+        self.queue.timeouts = 0
+        for _ in range(self.jobs):
+            self.queue.publish("job")
+
+    @process
+    async def work(self, w: Worker):
+        while True:
+            message = await self.queue.receive()
+            self.is_done = True
+            await self.queue.ack(message)
+
+
+def test_the_step_after_an_ack_reads_no_other_message(monkeypatch):
+    few, many = (count_runs(monkeypatch, services.Queue, "_close", Draining(jobs=n)) for n in (2, 4))
+    assert 0 < few == many
