@@ -22,7 +22,7 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.search.lint import process_graph
+from dscheck.checker.search.lint import idleness, process_graph
 
 pytestmark = pytest.mark.slow
 
@@ -318,6 +318,33 @@ def test_a_poll_is_not_stuck_beyond_a_limit_of_the_search():
 def test_every_kind_of_search_uses_the_graph(options):
     assert explore(WaitsInHelper(), **options).warnings == ()
     assert "polls forever" in explore(PollsForLeakedLock(), **options).warnings[0]
+
+
+@pytest.mark.parametrize("is_bounded", [False, True])
+def test_python_runs_for_distinct_values_and_not_for_each_state(monkeypatch, is_bounded):
+    class Rounds(Base):
+        seed: int = var(0)
+
+        def setup(self):
+            self.seed = choose(range(200))
+
+        @process
+        def advance(self):
+            while True:
+                yield
+                require(self.total < 2)
+                self.total += 1
+
+    class Bounded(Rounds):
+        @bound
+        def is_early(self):
+            return self.total < 5
+
+    tests, find_read_slots = [], idleness.find_read_slots
+    monkeypatch.setattr(idleness, "find_read_slots", lambda *run: tests.append(run) or find_read_slots(*run))
+    result = explore(Bounded() if is_bounded else Rounds())
+    assert result.warnings == ()
+    assert 0 < len(tests) < 20 < result.states
 
 
 def test_without_the_graph_a_doubtful_wait_is_reported(monkeypatch):

@@ -11,9 +11,9 @@ A *round* is one pass through a loop of a process, which is a cycle of its locat
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
-from functools import cache
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Hashable, Iterator
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.processes.endings import (
     Loop,
@@ -22,14 +22,21 @@ from dscheck.checker.notation.processes.endings import (
     list_servers,
     waits_despite_job,
 )
-from dscheck.checker.rules.runs.footprint import DISABLED
-from dscheck.checker.search.lint.process_graph import Location, ProcessGraph, find_reachable
+from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
+from dscheck.checker.search.lint.process_graph import (
+    Location,
+    ProcessGraph,
+    create_projection,
+    find_reachable,
+)
 from dscheck.checker.traces.slicing import find_read_slots
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
     from dscheck.checker.notation.processes.positions import Stack
+    from dscheck.checker.rules.slot import State
+    from dscheck.checker.rules.system import System
 
 _NOTIFICATIONS: Final = ("Event.wait", "Condition.wait", "Condition.wait_for")
 """Besides `Queue.get`, the waits of asyncio that may be for work."""
@@ -41,36 +48,54 @@ class Idleness:
         self._model = model = graph.system.model
         self._processes, self._servers = model.layout.processes.places, list_servers(model)
         self._round_starts = cache(self._find_round_starts)
-        self._resources: dict[tuple[ProcessPlace, int], bool] = {}
-        """For an instance and the code of its value: whether it waits for something that it also releases."""
+        self._wakes_other = cache(self._wakes_other_instance)
+        self._bounds = _CachedTest(graph, self._test_bounds)
 
     def list_stuck_states(self, place: ProcessPlace) -> set[int]:
         """Return the states from which an instance never again changes anything, finishes or is idle."""
         graph = self._graph
-        done = [index for index in graph.successors if not graph.get_location(place, index)]
+        codes, locations = graph.list_codes(place), graph.list_locations(place)
+        done = [index for index, code in enumerate(codes) if not locations[code]]
         working = [move.source for move in graph.moves[place] if move.has_effect]
         enabled = {move.source for move in graph.moves[place]}
+        evident_idleness = _CachedTest(graph, partial(self._test_idleness, place))
+        rests: dict[tuple[int, bool], bool] = {}  # by the instance's value, and whether it has a step
 
         def may_rest(index: int) -> bool:
-            with self._system.reading(graph.states[index]):
-                process = self._processes[place]
-                if is_down_or_idle(self._model, process, place.arguments, process in self._servers):
-                    return True
-                if waits_despite_job(self._model, process, place.arguments):
-                    return False
-            if not done and self._is_at_round_start(place, index):
-                return index in enabled or self._awaits_work(place, index)
-            return False
+            if (is_idle := evident_idleness.evaluate(index)) is not None:
+                return is_idle
+            if done:
+                return False
+            if (key := (codes[index], index in enabled)) not in rests:
+                is_at_start = self._is_at_round_start(place, index)
+                rests[key] = is_at_start and (index in enabled or self._awaits_work(place, index))
+            return rests[key]
 
-        def is_goal(index: int) -> bool:
-            return may_rest(index) or not self._system.is_within_bounds(graph.states[index])
-
-        # The slow test is made for few states: the last ones first, since they decide their predecessors.
+        # The last states come first, since they decide their predecessors.
         unable = graph.list_unable([*done, *working, *range(graph.expanded, len(graph.states))])
+        has_bounds = bool(self._system.trees("bound"))
         for index in sorted(unable, reverse=True):
-            if index in unable and is_goal(index):
+            if index in unable and (may_rest(index) or (has_bounds and not self._bounds.evaluate(index))):
                 graph.remove_able(index, unable)
         return unable
+
+    def _test_idleness(self, place: ProcessPlace, state: State) -> _Tested:
+        """The result is None unless this state alone shows whether the instance is idle."""
+        process, is_idle = self._processes[place], None
+        with self._system.reading(state) as run:
+            if is_down_or_idle(self._model, process, place.arguments, process in self._servers):
+                is_idle = True
+            elif waits_despite_job(self._model, process, place.arguments):
+                is_idle = False
+        return _Tested(is_idle, find_read_slots(self._system, run.path))
+
+    def _test_bounds(self, state: State) -> _Tested:
+        runs = []
+        for tree in self._system.trees("bound"):
+            runs.append(self._system.run_in(tree, state))
+            if runs[-1].leaf != 1:
+                break
+        return _Tested(runs[-1].leaf == 1, _list_read_slots(self._system, runs))
 
     def _list_instances(self, process: Process) -> list[ProcessPlace]:
         return [place for place, other in self._processes.items() if other is process]
@@ -93,12 +118,17 @@ class Idleness:
         following: defaultdict[Location, set[Location]] = defaultdict(set)
         with_effect, without_sending = set(), set()
         for place in instances:
-            for move in graph.moves[place]:
-                edge = graph.get_location(place, move.source), graph.get_location(place, move.target)
+            codes, locations = graph.list_codes(place), graph.list_locations(place)
+            kinds = {
+                (codes[move.source], codes[move.target], move.has_effect, graph.sends(move))
+                for move in graph.moves[place]
+            }
+            for before, after, has_effect, sends in kinds:
+                edge = locations[before], locations[after]
                 following[edge[0]].add(edge[1])
-                if move.has_effect:
+                if has_effect:
                     with_effect.add(edge)
-                if not move.sends:
+                if not sends:
                     without_sending.add(edge)
         quiet = {
             one: {other for other in others if (one, other) not in with_effect}
@@ -123,18 +153,15 @@ class Idleness:
         stacks = [one for one in stacks if not one.running.position.awaited and not one.awaits_job]
         if any(one.running.awaits_future and one.primitive not in _NOTIFICATIONS for one in stacks):
             return False
-        key = place, self._graph.states[index][self._graph.slots[place]]
-        if stacks and key not in self._resources:
-            is_guard = not any(one.running.awaits_future for one in stacks)
-            self._resources[key] = self._wakes_other_instance(place, index) or (
-                is_guard and self._may_enable_guard(place, index)
-            )
-        return not self._resources.get(key)
+        if not stacks:
+            return True
+        if self._wakes_other(self._processes[place], self._graph.get_location(place, index)):
+            return False
+        return any(one.running.awaits_future for one in stacks) or not self._may_enable_guard(place, index)
 
-    def _wakes_other_instance(self, place: ProcessPlace, index: int) -> bool:
+    def _wakes_other_instance(self, process: Process, location: Location) -> bool:
         """Return whether a step of a process ever ends the wait of another instance at this location."""
-        graph, instances = self._graph, self._list_instances(self._processes[place])
-        location = graph.get_location(place, index)
+        graph, instances = self._graph, self._list_instances(process)
         for waiter in instances:
             enabled = {move.source for move in graph.moves[waiter]}
             moves = (move for other in instances if other is not waiter for move in graph.moves[other])
@@ -148,37 +175,55 @@ class Idleness:
         """Return whether one of its own steps would end its wait, if it were waiting at the same time."""
         if self._model.layout.links is not None:  # its locals cannot be moved to another state
             return False
-        guard = _Guard(self._graph, place, index)
-        moves = (move for move in self._graph.moves[place] if move.has_effect)
+        graph, system, trees = self._graph, self._system, self._graph.list_trees(place)
+        kept = {slot: graph.states[index][slot] for slot in (graph.slots[place], *graph.fault_slots)}
+
+        def test_guard(state: State) -> _Tested:
+            """Try the next step of the waiting instance with the variables of another state."""
+            mixed = [kept.get(slot, value) for slot, value in enumerate(state)]
+            runs = [footprint for tree in trees for footprint in system.runs(tree, mixed)]
+            return _Tested(
+                any(run.leaf != DISABLED for run in runs), _list_read_slots(system, runs) - {*kept}
+            )
+
+        holds = _CachedTest(graph, test_guard).evaluate
+        moves = (move for move in graph.moves[place] if move.has_effect)
         try:
-            return any(guard.holds(move.target) and not guard.holds(move.source) for move in moves)
+            return any(holds(move.target) and not holds(move.source) for move in moves)
         except ModelError:  # such a state need not be reachable
             return True
 
 
-class _Guard:
-    """The next step of a waiting instance, tried with the variables of other states."""
+class _Tested(NamedTuple):
+    result: bool | None
+    slots: set[int]
+    """The slots that the test has read."""
 
-    def __init__(self, graph: ProcessGraph, place: ProcessPlace, index: int) -> None:
-        self._graph, self._trees = graph, graph.list_trees(place)
-        self._kept = {slot: graph.states[index][slot] for slot in (graph.slots[place], *graph.fault_slots)}
-        self._read: list[int] = []
-        """The slots that it has read in any state."""
-        self._results: dict[tuple[int, ...], bool] = {}
-        """By the values of those slots."""
 
-    def holds(self, index: int) -> bool:
-        system = self._graph.system
-        state = [self._kept.get(slot, value) for slot, value in enumerate(self._graph.states[index])]
-        if (result := self._results.get(tuple(state[slot] for slot in self._read))) is not None:
-            return result
-        runs = [footprint for tree in self._trees for footprint in system.runs(tree, state)]
-        read = {slot for run in runs for slot in find_read_slots(system, run.path) if slot < len(state)}
-        if not read.issubset(self._read):
-            self._read, self._results = sorted(read.union(self._read)), {}
-        result = any(run.leaf != DISABLED for run in runs)
-        self._results[tuple(state[slot] for slot in self._read)] = result
+class _CachedTest:
+    """A test of states that runs only once for each combination of the values that it reads."""
+
+    def __init__(self, graph: ProcessGraph, test: Callable[[State], _Tested]) -> None:
+        self._states, self._test = graph.states, test
+        self._results: dict[
+            frozenset[int], tuple[Callable[[State], Hashable], dict[Hashable, bool | None]]
+        ] = {}
+        """For the slots that a run has read: a function that gets their values, and the results by those."""
+
+    def evaluate(self, index: int) -> bool | None:
+        state = self._states[index]
+        for project, results in self._results.values():
+            if (values := project(state)) in results:
+                return results[values]
+        result, read = self._test(state)
+        slots = frozenset(slot for slot in read if slot < len(state))  # a later slot is 0 in all states
+        project, results = self._results.setdefault(slots, (create_projection(slots), {}))
+        results[project(state)] = result
         return result
+
+
+def _list_read_slots(system: System, runs: list[Footprint]) -> set[int]:
+    return {slot for run in runs for slot in find_read_slots(system, run.path)}
 
 
 def _may_stay(loops: list[Loop], has_work: bool) -> bool:

@@ -6,13 +6,14 @@ A *location* is the position of a process and the sites of its running helpers, 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
-from functools import cached_property
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.processes.positions import Paused, Position
+from dscheck.checker.rules.slot import State, pad_state
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import ProcessPlace
@@ -34,17 +35,22 @@ class Move(NamedTuple):
     target: int
     has_effect: bool
     """Whether it changes a variable or the network. A budget does not count."""
-    sends: bool
 
 
 def find_reachable(starts: Iterable[T], edges: Mapping[T, Iterable[T]]) -> set[T]:
     reached = set(starts)
     pending = list(reached)
     while pending:
-        new = set(edges.get(pending.pop(), ())) - reached
-        reached |= new
-        pending += new
+        for neighbour in edges.get(pending.pop(), ()):
+            if neighbour not in reached:
+                reached.add(neighbour)
+                pending.append(neighbour)
     return reached
+
+
+def create_projection(slots: Collection[int]) -> Callable[[State], Hashable]:
+    """Return a function that gets the values of these slots from a state."""
+    return itemgetter(*sorted(slots)) if slots else lambda _: ()
 
 
 class ProcessGraph:
@@ -54,24 +60,38 @@ class ProcessGraph:
         count = sum(report.stored)
         self.expanded = count - report.stored[-1] if report.stop == "depth" else count
         """The states from this number on are at the limit of the depth."""
-        edges = [search.successors(index) if index < self.expanded else [] for index in range(count)]
-        width = len(list(slots.all()))
-        self.states = [state + [0] * (width - len(state)) for state in map(search.state, range(count))]
-        self.successors = {index: {target for _, _, target in steps} for index, steps in enumerate(edges)}
+        self._width = len(list(slots.all()))
+        self.states = [pad_state(state, self._width) for state in map(search.state, range(count))]
         self.slots = {place: slots[place].number for place in layout.processes.places}
         self.fault_slots = [
             slots[place].number
             for place in (*layout.budgets.values(), *layout.up.values(), *layout.crash_counts.values())
         ]
-        self._ignored = {*self.slots.values(), *self.fault_slots}
         self._message_slots = [slot.number for slot in slots.all() if system.encoding.network.has(slot.place)]
         self._values: dict[tuple[ProcessPlace, int], tuple[Paused, Location]] = {}
         self.moves: dict[ProcessPlace, list[Move]] = {place: [] for place in self.slots}
-        owners = {tree: list(self._list_owners(tree)) for tree in system.trees("action", "receive")}
-        for source, steps in enumerate(edges):
+        self.terminal: set[int] = set()
+        """The states without a successor."""
+        self._predecessors: defaultdict[int, list[int]] = defaultdict(list)
+        self._add_steps(search)
+
+    def _add_steps(self, search: Search) -> None:
+        trees = self.system.trees("action", "receive")
+        owners = {tree: list(self._list_owners(tree)) for tree in trees}
+        shared = self._number_shared_data()
+        for source in range(self.expanded):
+            if not (steps := search.successors(source)):
+                self.terminal.add(source)
             for tree, _, target in steps:
-                if owners.get(tree):
-                    self._add_move(owners[tree], source, target)
+                self._predecessors[target].append(source)
+                if places := owners.get(tree):
+                    self._add_move(places, Move(source, target, shared[source] != shared[target]))
+
+    def _number_shared_data(self) -> list[int]:
+        """Give two states the same number if they agree in all but the processes and the faults."""
+        project = create_projection(set(range(self._width)) - {*self.slots.values(), *self.fault_slots})
+        numbers: dict[Hashable, int] = {}
+        return [numbers.setdefault(data, len(numbers)) for data in map(project, self.states)]
 
     def _list_owners(self, tree: int) -> Iterator[ProcessPlace]:
         """Yield the instances whose step a tree may be. A handler serves all of its node."""
@@ -82,13 +102,25 @@ class ProcessGraph:
             if process in processes and (is_receiver or place.arguments == instance.args):
                 yield place
 
-    def _add_move(self, owners: list[ProcessPlace], source: int, target: int) -> None:
-        before, after = self.states[source], self.states[target]
-        changed = {slot for slot, (old, new) in enumerate(zip(before, after, strict=True)) if old != new}
-        sends = any(slot in changed and not before[slot] for slot in self._message_slots)
-        move = Move(source, target, not changed <= self._ignored, sends)
-        for place in [place for place in owners if self.slots[place] in changed] or owners:
+    def _add_move(self, owners: list[ProcessPlace], move: Move) -> None:
+        if len(owners) > 1:
+            before, after = self.states[move.source], self.states[move.target]
+            owners = [one for one in owners if before[self.slots[one]] != after[self.slots[one]]] or owners
+        for place in owners:
             self.moves[place].append(move)
+
+    def sends(self, move: Move) -> bool:
+        before, after = self.states[move.source], self.states[move.target]
+        return move.has_effect and any(after[slot] and not before[slot] for slot in self._message_slots)
+
+    def list_codes(self, place: ProcessPlace) -> list[int]:
+        """Return the code of an instance's value in each state."""
+        return list(map(itemgetter(self.slots[place]), self.states))
+
+    def list_locations(self, place: ProcessPlace) -> dict[int, Location]:
+        """Return the location for each of these codes."""
+        examples = dict(zip(self.list_codes(place), range(len(self.states)), strict=True))
+        return {code: self.get_location(place, index) for code, index in examples.items()}
 
     def list_trees(self, place: ProcessPlace) -> list[int]:
         """Return the actions of an instance."""
@@ -108,20 +140,12 @@ class ProcessGraph:
             self._values[place, code] = paused, location
         return self._values[place, code]
 
-    @cached_property
-    def _predecessors(self) -> dict[int, list[int]]:
-        predecessors = defaultdict(list)
-        for source, targets in self.successors.items():
-            for target in targets:
-                predecessors[target].append(source)
-        return predecessors
-
     def list_able(self, goals: Iterable[int]) -> set[int]:
         """Return the states that can reach one of these."""
         return find_reachable(goals, self._predecessors)
 
     def list_unable(self, goals: Iterable[int]) -> set[int]:
-        return self.successors.keys() - self.list_able(goals)
+        return set(range(len(self.states))) - self.list_able(goals)
 
     def remove_able(self, goal: int, states: set[int]) -> None:
         """Remove a goal from some states, and those that reach it through them."""

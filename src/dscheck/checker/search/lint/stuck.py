@@ -91,7 +91,7 @@ def _warn_from_graph(graph: ProcessGraph) -> Iterator[_Warning]:
     """Yield the first terminal state with a stuck process, and an instance of each process that polls."""
     idleness, system = Idleness(graph), graph.system
     stuck = {place: idleness.list_stuck_states(place) for place in graph.moves}
-    if terminal := [index for states in stuck.values() for index in states if not graph.successors[index]]:
+    if terminal := [index for states in stuck.values() for index in states & graph.terminal]:
         index = min(terminal)
         waiting = {place: graph.get_paused(place, index) for place in stuck if index in stuck[place]}
         yield _warn_of_end(system, graph.states[index], waiting)
