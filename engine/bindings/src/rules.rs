@@ -243,6 +243,13 @@ impl Rules {
         Ok(self.write_with_digest(("tree", kind)).forest.add_tree(kind))
     }
 
+    /// Adds an empty tree for the local steps of a step tree. From now on, searches merge those.
+    fn add_local_tree(&self, step: u32) -> PyResult<u32> {
+        let mut rules = self.write_with_digest(("local", step));
+        check_id("tree", step, rules.forest.trees.len())?;
+        Ok(rules.forest.add_tree(TreeKind::Local(step)))
+    }
+
     fn retire(&self, tree: u32) -> PyResult<()> {
         let mut rules = self.write_with_digest(("retire", tree));
         check_id("tree", tree, rules.forest.trees.len())?;
@@ -273,7 +280,7 @@ impl Rules {
     fn add_symmetry_tree(&self, about: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("likeness", about));
         check_id("tree", about, rules.forest.trees.len())?;
-        let is_step = rules.forest.trees[about as usize].kind == TreeKind::Step;
+        let is_step = matches!(rules.forest.trees[about as usize].kind, TreeKind::Step | TreeKind::Local(_));
         Ok(rules.forest.add_tree(if is_step {
             TreeKind::StepSymmetry(about)
         } else {

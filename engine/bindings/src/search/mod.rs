@@ -15,12 +15,13 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
 
+use dscheck_model::expand::MissingRule;
 use dscheck_model::rules::NO_MEMBER;
 use dscheck_model::search::{
     self, BreadthFirst, Coordinator, DistributedWalks, Journal, LocalBackend, RandomWalks, Refinement,
     SearchOptions, Session, Simulation, StateBackend, StateSpace, Termination, WalkLimits,
 };
-use dscheck_model::symmetry::{self, Asymmetry, MissingRule};
+use dscheck_model::symmetry::{self, Asymmetry};
 use dscheck_util::budget::StopReason;
 use pyo3::exceptions::{PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;

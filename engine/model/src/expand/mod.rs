@@ -10,7 +10,8 @@
 //! 1. `move_to`, which loads the state and marks the stale trees, with the help of `triggers`;
 //! 2. `refresh_properties` and `refresh_steps`, which walk them, and update sets such as `violated` and
 //!    `enabled` (see `tree_set`). `direct` fills gaps with the results of runs that recorded no footprint;
-//! 3. `apply_outcome` (in `step`) for each enabled step, which computes its successor.
+//! 3. `apply_outcome` (in `step`) for each enabled step, which computes its successor. `merging` may go on
+//!    with local steps.
 //!
 //! Random walks use a `cursor` instead, which evaluates one tree at a time, and returns a `read_mask`.
 //!
@@ -27,6 +28,7 @@ mod bitmap_index;
 mod cursor;
 mod direct;
 mod member_cache;
+mod merging;
 mod properties;
 mod read_mask;
 mod recent_roots;
@@ -40,6 +42,8 @@ pub use affected_trees::AffectedTrees;
 pub use bitmap_index::{BitmapIndex, EnabledSteps, IndexCache};
 pub use cursor::{Blocked, Change, Changes, Cursor, Entries, EvaluationCounts};
 pub use direct::{DirectRequest, evaluate_predicate};
+pub use merging::LocalTree;
+pub(crate) use merging::take_local_steps;
 pub use properties::ObservedBits;
 pub use read_mask::ReadMask;
 pub use recent_roots::RecentRoots;
@@ -83,6 +87,8 @@ pub struct Snapshot<'a> {
     pub orbit_sizes: &'a [u32],
     /// The states that are not expanded, because an earlier one has the same `@view`.
     pub merged: &'a MergedStates,
+    /// Empty unless local steps are merged.
+    pub local_trees: &'a [LocalTree],
     pub invariant_bits: &'a ObservedBits,
     pub step_effects: &'a StepEffects,
     pub bitmap_index: Option<&'a BitmapIndex>,
@@ -115,6 +121,20 @@ pub struct Miss {
     pub direct: Option<DirectRequest>,
 }
 
+/// What Python must compute before an evaluation can finish.
+pub enum MissingRule {
+    /// A run of a method on a state that its tree does not cover.
+    Footprint(Miss),
+    /// An entry of the table of a blind update.
+    Update(MissingUpdate),
+}
+
+impl From<MissingUpdate> for MissingRule {
+    fn from(missing: MissingUpdate) -> MissingRule {
+        MissingRule::Update(missing)
+    }
+}
+
 /// The result of a tree in the current state.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum TreeResult {
@@ -140,6 +160,7 @@ impl Phase {
             TreeKind::Always => Some(Phase::Invariants),
             TreeKind::StepProperty | TreeKind::Continuation => None, // evaluated on steps, not on states
             TreeKind::View => None,                                  // evaluated before a state is checked
+            TreeKind::Local(_) => None,                              // evaluated on successors
             _ => Some(Phase::Others),
         }
     }

@@ -17,7 +17,7 @@
 
 use super::step_cache::Half;
 use super::tree_set::members;
-use super::{Expander, Snapshot, TreeResult};
+use super::{Expander, MissingRule, Snapshot, TreeResult, take_local_steps};
 use crate::layout::{LEAF_WORDS, half_of};
 use crate::rules::{Leaf, Picks, SleepSet, StepId, UNKNOWN_STEP};
 use crate::store::{NEW_NODE, pair};
@@ -198,18 +198,24 @@ impl Expander {
     ) -> Result<Target, MissingUpdate> {
         if snapshot.needs_words {
             self.compute_words(snapshot, outcome)?;
-            if snapshot.rules.symmetry.is_none() {
-                return Ok(self.find_target(snapshot, [None; 2]));
-            }
-            // With symmetry reduction, the store has only canonical states, so a lookup here would be
-            // wasted. The caller goes on with `canonicalize`, which finds the root. Symmetry reduction always
-            // sets `needs_words`.
-            return Ok(if self.successor.words == self.words { Target::Same } else { Target::New });
+            return Ok(self.locate_successor(snapshot));
         }
         let [before] = *self.words else { return self.apply_to_tree(snapshot, outcome) };
         let mut after = before;
         edit_few_words(snapshot, outcome, std::array::from_mut(&mut after))?;
         Ok(if after == before { Target::Same } else { Target::Root(after) })
+    }
+
+    /// Returns the target for the words of the successor.
+    #[inline]
+    pub(super) fn locate_successor(&mut self, snapshot: &Snapshot) -> Target {
+        if snapshot.rules.symmetry.is_none() {
+            return self.find_target(snapshot, [None; 2]);
+        }
+        // With symmetry reduction, the store has only canonical states, so a lookup here would be wasted.
+        // The caller goes on with `canonicalize`, which finds the root. Symmetry reduction always sets
+        // `needs_words`.
+        if self.successor.words == self.words { Target::Same } else { Target::New }
     }
 
     /// Returns the root of the current state, which must have more than one word.
@@ -245,7 +251,7 @@ impl Expander {
     }
 
     #[inline]
-    fn compute_words(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<(), MissingUpdate> {
+    pub(super) fn compute_words(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<(), MissingUpdate> {
         self.successor.words.clone_from(&self.words);
         edit_words(snapshot, outcome, &mut self.successor.words)
     }
@@ -294,17 +300,19 @@ impl Expander {
         if self.symmetry_scratch.is_identity() { step } else { UNKNOWN_STEP }
     }
 
-    /// Reports the missing blind-update entries of all enabled steps.
-    pub(crate) fn find_missing_updates(
-        &mut self,
-        snapshot: &Snapshot,
-        mut report: impl FnMut(MissingUpdate),
-    ) {
+    /// Reports what the successors of all enabled steps lack: entries of blind updates, and local steps.
+    pub(crate) fn find_missing_rules(&mut self, snapshot: &Snapshot, mut report: impl FnMut(MissingRule)) {
         let mut words = std::mem::take(&mut self.successor.words);
         self.for_each_step(|step| {
-            if !snapshot.patches.updates_of(step.outcome).is_empty() {
-                words.clone_from(&self.words);
-                edit_words(snapshot, step.outcome, &mut words).err().into_iter().for_each(&mut report);
+            if snapshot.patches.updates_of(step.outcome).is_empty() && snapshot.local_trees.is_empty() {
+                return;
+            }
+            words.clone_from(&self.words);
+            let result = edit_words(snapshot, step.outcome, &mut words)
+                .map_err(MissingRule::from)
+                .and_then(|()| take_local_steps(snapshot, &mut words, |_, _| {}));
+            if let Err(missing) = result {
+                report(missing);
             }
         });
         self.successor.words = words;

@@ -72,6 +72,9 @@ pub enum TreeKind {
     /// One method of the model's `@view`, the part of a state by which a search identifies it. The values
     /// that the method returns are numbered, and the result is that number.
     View,
+    /// The local steps among those of the step tree with this number; see `expand::merging`. It makes no
+    /// choices, and is disabled where that tree has any other step.
+    Local(u32),
 }
 
 /// Results of a step property from this value on encode a continuation tree.

@@ -374,7 +374,7 @@ impl RuleSet {
     /// Returns the effect that a leaf of a step or mapping stands for.
     pub(crate) fn outcome_of(&self, tree: u32, leaf: Leaf) -> Option<&Outcome> {
         match (leaf, self.forest.trees[tree as usize].kind) {
-            (Leaf::Outcome(outcome), TreeKind::Step | TreeKind::Mapping) => {
+            (Leaf::Outcome(outcome), TreeKind::Step | TreeKind::Local(_) | TreeKind::Mapping) => {
                 self.outcomes.get(outcome as usize)
             }
             _ => None,
@@ -384,7 +384,7 @@ impl RuleSet {
     /// Adds the outcome of a step or mapping to the used ones, which searches compile to patches.
     pub(crate) fn mark_used(&mut self, tree: u32, leaf: Leaf) {
         match (leaf, self.forest.trees[tree as usize].kind) {
-            (Leaf::Outcome(outcome), TreeKind::Step) => self.step_outcomes.add(outcome),
+            (Leaf::Outcome(outcome), TreeKind::Step | TreeKind::Local(_)) => self.step_outcomes.add(outcome),
             (Leaf::Outcome(outcome), TreeKind::Mapping) => self.mapping_outcomes.add(outcome),
             _ => {}
         }
@@ -423,7 +423,7 @@ impl RuleSet {
     ///
     /// ```text
     /// kind of tree                  the number in `Leaf::Outcome`
-    /// Step                          the id of an outcome
+    /// Step, Local                   the id of an outcome
     /// Mapping                       the id of an outcome without blind updates (called operators in Python)
     /// Liveness                      two bits: the goal holds (1), the trigger holds (2)
     /// Counter, View                 any number: a category of states, or a value of the model's `@view`
@@ -434,13 +434,17 @@ impl RuleSet {
     pub fn check_leaf(&self, tree: u32, leaf: Leaf) -> Result<(), String> {
         let Leaf::Outcome(outcome) = leaf else { return Ok(()) };
         match self.forest.trees[tree as usize].kind {
-            TreeKind::Step | TreeKind::Mapping if outcome as usize >= self.outcomes.len() => {
+            TreeKind::Step | TreeKind::Local(_) | TreeKind::Mapping
+                if outcome as usize >= self.outcomes.len() =>
+            {
                 Err(format!("there is no outcome {outcome}"))
             }
-            TreeKind::Step => self.outcomes[outcome as usize].writes.iter().try_for_each(|&(slot, value)| {
-                let is_valid = self.slots.get(slot as usize).is_some_and(|slot| value < slot.size);
-                if is_valid { Ok(()) } else { Err(format!("slot {slot} has no value {value}")) }
-            }),
+            TreeKind::Step | TreeKind::Local(_) => {
+                self.outcomes[outcome as usize].writes.iter().try_for_each(|&(slot, value)| {
+                    let is_valid = self.slots.get(slot as usize).is_some_and(|slot| value < slot.size);
+                    if is_valid { Ok(()) } else { Err(format!("slot {slot} has no value {value}")) }
+                })
+            }
             TreeKind::Mapping if !self.outcomes[outcome as usize].blind_updates.is_empty() => {
                 Err(String::from("a mapping assigns values, it has no operators"))
             }

@@ -39,7 +39,7 @@ impl RuleSet {
                     index.guarded[slot as usize].push(tree);
                 }
                 (TreeKind::StepProperty, _) => index.step_properties.push(tree),
-                (TreeKind::Continuation | TreeKind::View, _) => {}
+                (TreeKind::Continuation | TreeKind::View | TreeKind::Local(_), _) => {}
                 (TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_), _) => {}
                 _ => index.predicates.push(tree),
             }

@@ -18,8 +18,10 @@
 use dscheck_util::hashing::hash;
 use dscheck_util::interner::Key;
 
-use crate::expand::{Expander, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members};
-use crate::rules::StepId;
+use crate::expand::{
+    Expander, MissingRule, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members,
+};
+use crate::rules::{StepId, UNKNOWN_STEP};
 use crate::store::{LeafKey, NEW_NODE, pair, unpair};
 
 /// The number of lookups that are batched to hide memory latency.
@@ -76,7 +78,8 @@ impl LookupBatch {
         }
     }
 
-    /// Adds the successors of the expander's state, which has the number `parent`.
+    /// Adds the successors of the expander's state, which has the number `parent`. Returns false if Python
+    /// must first compute one of them; see `Expander::find_missing_rules`.
     #[inline]
     pub fn take_steps(
         &mut self,
@@ -84,18 +87,39 @@ impl LookupBatch {
         expander: &mut Expander,
         parent: u32,
         steps: &[Step],
-    ) -> Result<(), MissingUpdate> {
+    ) -> bool {
+        if !snapshot.local_trees.is_empty() {
+            return self.take_merged_steps(snapshot, expander, parent, steps).is_ok();
+        }
         match *expander.words() {
-            [word] => self.take_steps_on_words(snapshot, expander, parent, steps, [word]),
-            [a, b, c, d] => self.take_steps_on_words(snapshot, expander, parent, steps, [a, b, c, d]),
+            [word] => self.take_steps_on_words(snapshot, expander, parent, steps, [word]).is_ok(),
+            [a, b, c, d] => self.take_steps_on_words(snapshot, expander, parent, steps, [a, b, c, d]).is_ok(),
             _ => {
                 for &step in steps {
-                    let target = expander.apply_outcome(snapshot, step.outcome)?;
+                    let Ok(target) = expander.apply_outcome(snapshot, step.outcome) else { return false };
                     self.add(snapshot, expander, parent, step, target);
                 }
-                Ok(())
+                true
             }
         }
+    }
+
+    /// Like `take_steps`, with local steps. A successor is then not the result of one step, and so gets no
+    /// sleep set.
+    #[inline(never)]
+    fn take_merged_steps(
+        &mut self,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        parent: u32,
+        steps: &[Step],
+    ) -> Result<(), MissingRule> {
+        for &step in steps {
+            if let Some(target) = expander.apply_merged(snapshot, step.outcome)? {
+                self.add(snapshot, expander, parent, Step { id: UNKNOWN_STEP, ..step }, target);
+            }
+        }
+        Ok(())
     }
 
     /// Like `take_steps`, for a state of one word or of two leaves, which fits in registers.

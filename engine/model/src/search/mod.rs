@@ -20,7 +20,8 @@
 //! 3. `regrouping`, which may improve the layout, and `views`, which merges states with the same `@view`;
 //! 4. `block`, the task that checks and expands states, and `lookups`, which looks up their successors;
 //! 5. `new_states`, which orders the new ones for the store, and `journal`, which writes checkpoints;
-//! 6. `transitions`, which builds the state graph afterwards, for liveness checking.
+//! 6. `transitions`, which builds the state graph afterwards, for liveness checking, and `traces`, which
+//!    finds the steps between stored states.
 //!
 //! `walks` is the random search, which stores no states.
 
@@ -39,6 +40,7 @@ mod report;
 mod session;
 mod space;
 mod task;
+mod traces;
 mod transitions;
 mod views;
 mod violations;

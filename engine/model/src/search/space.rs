@@ -19,16 +19,15 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use dscheck_util::records::Record;
 
 use crate::expand::{
-    AffectedTrees, Expander, IndexCache, ObservedBits, Snapshot, StepEffects, Target, TreeSet, Triggers,
+    AffectedTrees, IndexCache, LocalTree, ObservedBits, Snapshot, StepEffects, TreeSet, Triggers,
 };
 use crate::layout::{Fit, Grouping, Layout};
 use crate::patches::Patches;
 use crate::rules::{RuleSet, TreeKind};
 use crate::store::{MergedStates, OrbitSizes, PackedStates, Roots, Store};
-use crate::symmetry::{ConcreteStep, SymmetryScratch, build_concrete_trace};
+use crate::symmetry::SymmetryScratch;
 
 use super::new_states::NewStates;
-use super::report::TraceStep;
 
 pub struct StateSpace {
     pub rules: Arc<RwLock<RuleSet>>,
@@ -36,6 +35,7 @@ pub struct StateSpace {
     pub patches: Patches,
     pub affected: AffectedTrees,
     pub triggers: Triggers,
+    local_trees: Vec<LocalTree>,
     invariant_bits: ObservedBits,
     step_effects: StepEffects,
     /// An optional index that evaluates all trees at once. It is dropped when the rules change.
@@ -63,6 +63,7 @@ impl StateSpace {
             patches,
             affected,
             triggers,
+            local_trees: Vec::new(),
             invariant_bits: ObservedBits::default(),
             step_effects: StepEffects::default(),
             index_cache: IndexCache::default(),
@@ -106,6 +107,7 @@ impl StateSpace {
         self.patches.extend(&rules, &rules.step_outcomes.order, &self.layout);
         self.affected.update(&rules);
         self.triggers.update(&rules);
+        self.local_trees = LocalTree::list(&rules);
         self.invariant_bits = ObservedBits::new(&rules, &self.layout, &[TreeKind::Always]);
         self.step_effects.update(&rules, &self.layout);
         self.index_cache.index = None;
@@ -183,6 +185,7 @@ impl StateSpace {
             store: &self.store,
             orbit_sizes: self.orbit_sizes.sizes(),
             merged: &self.merged,
+            local_trees: &self.local_trees,
             invariant_bits: &self.invariant_bits,
             step_effects: &self.step_effects,
             bitmap_index: self.index_cache.index.as_ref(),
@@ -269,69 +272,5 @@ impl StateSpace {
         let mut words = vec![0; self.layout.words];
         self.layout.encode(values, &mut words);
         words
-    }
-
-    /// Returns the steps from a stored state to stored states, as (tree, picks, target) triples. A merged
-    /// target is replaced by the first state with its view.
-    pub fn successors(&self, state: u32) -> Vec<(u32, Vec<u32>, u32)> {
-        let (rules, reached_goals) = (self.read_rules(), TreeSet::default());
-        let snapshot = self.snapshot(&rules, &reached_goals, false);
-        let mut expander = Expander::default();
-        expander.add_new_trees(&snapshot);
-        expander.move_to(&snapshot, state);
-        expander.refresh_steps(&snapshot, &mut Vec::new());
-        let mut steps = Vec::new();
-        for (tree, picks, outcome) in expander.outcomes() {
-            let target = match expander.apply_outcome(&snapshot, outcome) {
-                Ok(Target::Same) => Some(state),
-                Ok(Target::Root(root)) => self.store.roots().find(root),
-                // The successor is not stored, or only Python could compute it.
-                Ok(Target::New) | Err(_) => None,
-            };
-            steps.extend(target.map(|to| (tree, picks, self.merged.representative(to))));
-        }
-        steps
-    }
-
-    /// Returns the trace along `states`. Each state, or with symmetry reduction a member of its orbit, must
-    /// be a successor of the previous one.
-    ///
-    /// Canonical states need not be successors of each other. So with symmetry reduction, the trace has the
-    /// members of their orbits that are. The first entry of a trace is its start, and has no tree.
-    pub fn trace_along(&self, states: &[u32]) -> Vec<TraceStep> {
-        if self.read_rules().symmetry.is_some() {
-            let canonical: Vec<Vec<u32>> = states.iter().map(|&state| self.values(state)).collect();
-            let (first, steps) = build_concrete_trace(&self.read_rules(), &self.layout, &canonical);
-            let steps = steps.into_iter().map(|ConcreteStep { tree, picks, values }| TraceStep {
-                tree: Some(tree),
-                picks,
-                values,
-            });
-            return [TraceStep { tree: None, picks: Vec::new(), values: first }]
-                .into_iter()
-                .chain(steps)
-                .collect();
-        }
-        let mut steps = vec![TraceStep { tree: None, picks: Vec::new(), values: self.values(states[0]) }];
-        for pair in states.windows(2) {
-            let edge = self.successors(pair[0]).into_iter().find(|&(_, _, target)| target == pair[1]);
-            let (tree, picks, _) = edge.expect("every stored state is a successor of its parent");
-            steps.push(TraceStep { tree: Some(tree), picks, values: self.values(pair[1]) });
-        }
-        steps
-    }
-
-    /// Returns the trace that starts in `from` and follows the given (tree, target) pairs.
-    pub fn trace_from(&self, mut from: u32, taken: &[(u32, u32)]) -> Vec<TraceStep> {
-        let step = |&(tree, to): &(u32, u32)| {
-            let edge = self
-                .successors(from)
-                .into_iter()
-                .find(|&(step_tree, _, target)| step_tree == tree && target == to);
-            let (tree, picks, _) = edge.expect("the steps of a state do not change");
-            from = to;
-            TraceStep { tree: Some(tree), picks, values: self.values(to) }
-        };
-        taken.iter().map(step).collect()
     }
 }

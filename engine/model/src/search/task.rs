@@ -18,9 +18,9 @@ use dscheck_util::records::Record;
 use super::direct::DirectQueries;
 use super::refinement::Refinement;
 use super::session::SearchError;
-use crate::expand::{Expander, Miss, MissingUpdate, Snapshot};
+use crate::expand::{Expander, Miss, MissingRule, MissingUpdate, Snapshot};
 use crate::rules::{Gap, RuleSet, TreeKind};
-use crate::symmetry::{MissingRule, Symmetry};
+use crate::symmetry::Symmetry;
 
 /// With this many misses, a task stops looking for more and waits for the replies.
 const MAX_MISSES: usize = 256;
@@ -79,6 +79,13 @@ impl Queries {
         }
     }
 
+    pub(crate) fn add_missing(&mut self, missing: MissingRule) {
+        match missing {
+            MissingRule::Footprint(miss) => self.add(&mut vec![miss]),
+            MissingRule::Update(update) => self.add_update(update),
+        }
+    }
+
     /// Handles the misses of the trees that check symmetry.
     ///
     /// The engine fills their gaps without Python, by comparing the results of a method's trees under
@@ -106,10 +113,8 @@ impl Queries {
         let (checks, others): (Vec<Miss>, Vec<Miss>) = self.misses.drain(..).partition(is_symmetry_check);
         self.misses = others;
         for miss in checks {
-            match rules.learn_symmetry_check(miss.tree, &miss.values, abstract_symmetry) {
-                Ok(()) => {}
-                Err(MissingRule::Footprint(miss)) => self.add(&mut vec![miss]),
-                Err(MissingRule::Update(missing)) => self.add_update(missing),
+            if let Err(missing) = rules.learn_symmetry_check(miss.tree, &miss.values, abstract_symmetry) {
+                self.add_missing(missing);
             }
             if rules.symmetry.as_ref().is_some_and(|symmetry| symmetry.comparisons > limit) {
                 return Err(SearchError::Failure(

@@ -2,7 +2,8 @@
 //!
 //! The search stores no edges, to save memory. `build_state_graph` therefore expands every stored state
 //! again, in parallel, and looks up the number of each successor. An edge also names its tree, which
-//! determines its fairness. A step that changes nothing gets no edge.
+//! determines its fairness. A step that changes nothing gets no edge. One that local steps undo gets an edge
+//! to its own state, since it satisfies its fairness.
 //!
 //! The same pass computes the labels of each state: for each liveness property, whether its goal and its
 //! trigger hold there. For "a request leads to a reply":
@@ -152,7 +153,7 @@ impl GraphBlock<'_> {
         let old_len = self.trees.len();
         if is_unexpanded {
             self.unexpanded.push(state);
-        } else if !self.take_steps(context, expander) {
+        } else if !self.take_steps(context, expander, state) {
             // Each edge of this state has added one entry to both lists. Remove them, since the state will be
             // repeated.
             self.waiting.truncate(self.waiting.len() + old_len - self.trees.len());
@@ -169,7 +170,7 @@ impl GraphBlock<'_> {
 
     /// Collects the successors of the current state. Returns false if Python must first compute the effect of
     /// a step.
-    fn take_steps(&mut self, context: &Context, expander: &mut Expander) -> bool {
+    fn take_steps(&mut self, context: &Context, expander: &mut Expander, state: u32) -> bool {
         let (mut outcomes, mut next_tree) = (std::mem::take(&mut self.outcomes), 0);
         let mut is_complete = true;
         while let Some(tree) = expander.enabled.first_from(next_tree) {
@@ -177,20 +178,23 @@ impl GraphBlock<'_> {
             outcomes.clear();
             expander.for_each_outcome(tree, |_, outcome| outcomes.push(outcome));
             for &outcome in &outcomes {
-                let target = expander.apply_outcome(context.snapshot, outcome);
-                match target.map(|target| expander.canonicalize(context.snapshot, target).0) {
-                    Ok(Target::Same) => {}
-                    Ok(Target::Root(root)) => {
-                        context.snapshot.store.roots().prefetch_index(hash(root));
-                        self.waiting.push(root);
-                        self.trees.push(tree);
-                    }
-                    Ok(Target::New) => unreachable!("{STORED}"),
+                let root = match expander.apply_merged(context.snapshot, outcome) {
+                    Ok(None) => continue,
+                    Ok(Some(Target::Same)) => context.snapshot.store.root(state),
+                    Ok(Some(target)) => match expander.canonicalize(context.snapshot, target).0 {
+                        Target::Same => continue,
+                        Target::Root(root) => root,
+                        Target::New => unreachable!("{STORED}"),
+                    },
                     Err(missing) => {
-                        self.queries.add_update(missing);
+                        self.queries.add_missing(missing);
                         is_complete = false;
+                        continue;
                     }
-                }
+                };
+                context.snapshot.store.roots().prefetch_index(hash(root));
+                self.waiting.push(root);
+                self.trees.push(tree);
             }
         }
         self.outcomes = outcomes;

@@ -15,7 +15,7 @@
 
 use super::images::{Permutation, Symmetry};
 use super::orbit::SymmetryScratch;
-use crate::layout::Layout;
+use crate::expand::{Snapshot, take_local_steps};
 use crate::rules::{Leaf, RuleSet, Tree, TreeKind};
 
 pub struct ConcreteStep {
@@ -25,15 +25,23 @@ pub struct ConcreteStep {
     pub values: Vec<u32>,
 }
 
+/// The way from one canonical state to the next.
+struct Link {
+    tree: u32,
+    /// The state after that step.
+    successor: Vec<u32>,
+    /// The local steps that follow it.
+    local_steps: Vec<ConcreteStep>,
+    /// The permutation that canonicalises the last of these states.
+    permutation: Permutation,
+}
+
 /// Returns the initial state and the steps of a real trace, given a path of canonical states.
-pub fn build_concrete_trace(
-    rules: &RuleSet,
-    layout: &Layout,
-    canonical: &[Vec<u32>],
-) -> (Vec<u32>, Vec<ConcreteStep>) {
+pub fn build_concrete_trace(snapshot: &Snapshot, canonical: &[Vec<u32>]) -> (Vec<u32>, Vec<ConcreteStep>) {
+    let rules = snapshot.rules;
     let Some(symmetry) = &rules.symmetry else { unreachable!("without symmetry every run is real") };
-    let links: Vec<(u32, Permutation)> =
-        canonical.windows(2).map(|pair| find_link(rules, symmetry, layout, &pair[0], &pair[1])).collect();
+    let links: Vec<Link> =
+        canonical.windows(2).map(|pair| find_link(snapshot, symmetry, &pair[0], &pair[1])).collect();
     // Compute the permutation to apply to each canonical state. Suppose that a step leads from the stored
     // state A to B', that the link's permutation p turns B' into the stored state B, and that the trace has
     // q(B). Permuting both ends of the step by p and then q gives a step from q(p(A)) to q(B). So A gets p
@@ -42,52 +50,49 @@ pub fn build_concrete_trace(
     // The last state gets the identity.
     let mut permutation: Permutation = vec![0; symmetry.classes.len()];
     let mut permutations = vec![permutation.clone()];
-    for (_, link_permutation) in links.iter().rev() {
-        permutation = symmetry.compose(link_permutation, &permutation);
+    for link in links.iter().rev() {
+        permutation = symmetry.compose(&link.permutation, &permutation);
         permutations.push(permutation.clone());
     }
     permutations.reverse();
-    let states: Vec<Vec<u32>> = canonical
-        .iter()
-        .zip(&permutations)
-        .map(|(values, permutation)| symmetry.permute_state(permutation, values))
-        .collect();
     let mut steps = Vec::new();
-    for (index, (tree, _)) in links.iter().enumerate() {
+    for ((link, from), permutation) in links.iter().zip(canonical).zip(&permutations) {
         // The step's arguments are permuted like its state. Its picks are found again, by their successor.
-        let tree = symmetry.permute_tree(&permutations[index], *tree);
-        let (before, after) = (&states[index], &states[index + 1]);
-        let step = successors(rules, tree, before).into_iter().find(|(_, successor)| successor == after);
+        let tree = symmetry.permute_tree(permutation, link.tree);
+        let before = symmetry.permute_state(permutation, from);
+        let after = symmetry.permute_state(permutation, &link.successor);
+        let step = successors(rules, tree, &before).into_iter().find(|(_, successor)| *successor == after);
         // The search has verified that a permuted step does the same in a permuted state.
         let (picks, _) = step.expect("the symmetry check covers the whole orbit");
-        steps.push(ConcreteStep { tree, picks, values: after.clone() });
+        steps.push(ConcreteStep { tree, picks, values: after });
+        steps.extend(link.local_steps.iter().map(|local| ConcreteStep {
+            tree: symmetry.permute_tree(permutation, local.tree),
+            picks: Vec::new(),
+            values: symmetry.permute_state(permutation, &local.values),
+        }));
     }
-    (states[0].clone(), steps)
+    (symmetry.permute_state(&permutations[0], &canonical[0]), steps)
 }
 
-/// Returns the tree of the step between two canonical states, and the permutation that canonicalises its
-/// successor.
-///
-/// The search does not store these, so every step from `from` is tried until one gives `to`.
-fn find_link(
-    rules: &RuleSet,
-    symmetry: &Symmetry,
-    layout: &Layout,
-    from: &[u32],
-    to: &[u32],
-) -> (u32, Permutation) {
+/// The search does not store links, so every step from `from` is tried until one gives `to`.
+fn find_link(snapshot: &Snapshot, symmetry: &Symmetry, from: &[u32], to: &[u32]) -> Link {
+    let Snapshot { rules, layout, .. } = *snapshot;
     let mut scratch = SymmetryScratch::default();
     let mut words = vec![0; layout.words];
     let steps = (0..rules.forest.trees.len() as u32)
         .filter(|&tree| rules.forest.trees[tree as usize].kind == TreeKind::Step);
     for tree in steps {
-        for (_, after) in successors(rules, tree, from) {
-            layout.encode(&after, &mut words);
+        for (_, successor) in successors(rules, tree, from) {
+            layout.encode(&successor, &mut words);
+            let mut local_steps = Vec::new();
+            let result = take_local_steps(snapshot, &mut words, |tree, after| {
+                local_steps.push(ConcreteStep { tree, picks: Vec::new(), values: layout.decode(after) });
+            });
             // `scratch` caches work for the successors of one state, and receives the permutation.
             scratch.reset_parent();
             symmetry.canonicalize(layout, &words.clone(), &mut words, &mut scratch);
-            if layout.decode(&words) == to {
-                return (tree, scratch.permutation);
+            if result.is_ok() && layout.decode(&words) == to {
+                return Link { tree, successor, local_steps, permutation: scratch.permutation };
             }
         }
     }

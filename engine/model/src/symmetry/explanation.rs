@@ -5,7 +5,8 @@
 //! be swapped.
 
 use super::images::{Permutation, Symmetry};
-use super::invariance::{MissingRule, SymmetryCheck};
+use super::invariance::SymmetryCheck;
+use crate::expand::MissingRule;
 use crate::rules::RuleSet;
 
 /// Explains why `tree` is not symmetric in the state `values`.

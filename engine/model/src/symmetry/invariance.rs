@@ -23,18 +23,10 @@ use dscheck_util::sorting::SharedSort;
 
 use super::evaluation::{Change, Selection, TreeBranch};
 use super::images::{Permutation, Symmetry};
-use crate::expand::{Miss, MissingUpdate};
+use crate::expand::{Miss, MissingRule};
 use crate::rules::{
     Contradiction, Leaf, NO_MEMBER, Observation, PathEntry, RuleSet, TreeKind, encode_member_label,
 };
-
-/// What Python must compute before a symmetry check can finish.
-pub enum MissingRule {
-    /// A run of a method on a state that its tree does not cover.
-    Footprint(Miss),
-    /// An entry of the table of a blind update.
-    Update(MissingUpdate),
-}
 
 /// An impossible (slot, value) pair. It takes the place of the writes of a branch that raised an exception.
 const RAISED: (u32, u32) = (u32::MAX, u32::MAX);
@@ -171,7 +163,9 @@ impl<'a> SymmetryCheck<'a> {
         let original = self.list_original_branches(tree)?;
         let permuted = self.list_permuted_branches(tree, permutation, inverse)?;
         match self.rules.forest.trees[tree as usize].kind {
-            TreeKind::Step => self.have_same_effects(&original, &permuted, permutation, inverse),
+            TreeKind::Step | TreeKind::Local(_) => {
+                self.have_same_effects(&original, &permuted, permutation, inverse)
+            }
             TreeKind::Mapping => {
                 Ok(self.mapped_values(&original, Some(permutation)) == self.mapped_values(&permuted, None))
             }

@@ -30,5 +30,4 @@ mod permutations;
 pub use concrete_trace::{ConcreteStep, build_concrete_trace};
 pub use explanation::{Asymmetry, explain_asymmetry};
 pub use images::{SwapImages, Symmetry};
-pub use invariance::MissingRule;
 pub use orbit::SymmetryScratch;

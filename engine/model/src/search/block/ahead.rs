@@ -64,7 +64,7 @@ impl Block {
                 .abstract_states
                 .extend(refinement.abstract_state(context.snapshot, expander).into_unexpanded());
         }
-        expander.find_missing_updates(context.snapshot, |missing| self.queries.add_update(missing));
+        expander.find_missing_rules(context.snapshot, |missing| self.queries.add_missing(missing));
         if self.mode == BlockMode::Expand && context.snapshot.affected.has_direct_checks {
             self.collect_step_queries(context, expander);
         }

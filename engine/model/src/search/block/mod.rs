@@ -284,7 +284,7 @@ impl Block {
             return false;
         }
         enabled.select_awake(snapshot.rules, self.last_step(state), &mut self.steps);
-        let is_complete = batch.take_steps(snapshot, expander, state, &self.steps).is_ok();
+        let is_complete = batch.take_steps(snapshot, expander, state, &self.steps);
         if is_complete {
             enabled.count(weight, &mut self.step_counts);
         }

@@ -70,8 +70,8 @@ impl Block {
         let mut is_complete = true;
         if context.checks_steps() {
             is_complete = self.check_steps(context, expander, batch, state, &sleep_set);
-        } else if batch.take_steps(snapshot, expander, state, &self.steps).is_err() {
-            expander.find_missing_updates(snapshot, |missing| self.queries.add_update(missing));
+        } else if !batch.take_steps(snapshot, expander, state, &self.steps) {
+            expander.find_missing_rules(snapshot, |missing| self.queries.add_missing(missing));
             is_complete = false;
         }
         if !is_complete || self.finding.is_some() {
@@ -105,7 +105,7 @@ impl Block {
         self.all_steps.clear();
         expander.for_each_step(|step| self.all_steps.push(step));
         if expander.are_known_valid(context.snapshot, self.all_steps.iter().copied())
-            && batch.take_steps(context.snapshot, expander, state, &self.steps).is_ok()
+            && batch.take_steps(context.snapshot, expander, state, &self.steps)
         {
             return true;
         }
