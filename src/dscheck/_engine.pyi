@@ -160,6 +160,8 @@ class Rules:
         "across" tree checks a step property and reads the state before the step. An "onward" tree continues
         the evaluation in the step's other state.
         """
+    def add_local_tree(self, step: int) -> int:
+        """Add a tree for the local steps among those of tree `step`. From now on, searches merge these."""
     def add_symmetry_tree(self, about: int) -> int:
         """Add a tree, filled by the engine, that checks that tree `about` is invariant under permutations."""
     def enable_symmetry(self, classes: list[int], max_comparisons: int | None = None) -> None:

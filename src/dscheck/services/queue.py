@@ -28,6 +28,7 @@ from dscheck import (
     var,
     volatile,
 )
+from dscheck.checker.notation.processes.accesses import Access
 from dscheck.checker.notation.processes.cancellation import is_running_cancelled
 from dscheck.checker.notation.variables import unordered
 from dscheck.services.recovery import Recovering
@@ -242,6 +243,13 @@ class Queue(Node):
             entry = self._entries[index]
             others = tuple(other for other in entry.receipts if other != receipt)
             self._replace(index, entry._replace(receipts=others))
+
+    def _is_private_access(self, access: Access) -> bool:
+        """The queue looks at a receipt only while an entry has it, and `_close` then reads that entry.
+        To retire a receipt releases its message.
+        """
+        is_receipt = access.variable in ("_receipts", "_current", "_attached")
+        return is_receipt and access.key.consumer.node is access.client and access.written != "retired"
 
     # -- the server's side
 

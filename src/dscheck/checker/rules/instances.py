@@ -74,6 +74,10 @@ CONJUNCT = "conjunct"
 SYMMETRY_CHECK = "likeness"
 """The kind of a tree that the engine builds itself, to check that another instance is symmetric. This value
 and that of CONTINUATION are the engine's names."""
+LOCAL = "local"
+"""The kind of a tree with the local steps of a process; see reduction/local_steps.py."""
+DERIVED = (SYMMETRY_CHECK, LOCAL)
+"""The kinds whose trees are derived from other trees, and have no method to run."""
 
 
 _MAX_BATCH_SIZE: Final = 16
@@ -106,7 +110,7 @@ class ConjunctOf(NamedTuple):
 @dataclass(frozen=True)
 class Instance:
     kind: str
-    """action, receive, fault, refines, VIEW, SYMMETRY_CHECK, CONTINUATION, CONJUNCT, or one of PREDICATES."""
+    """action, receive, fault, refines, VIEW, CONTINUATION, CONJUNCT, or one of PREDICATES or DERIVED."""
     name: str
     args: tuple[Any, ...]
     source: Callable[..., Any]

@@ -42,6 +42,7 @@ from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.instances import (
     CONTINUATION,
+    LOCAL,
     STEPS,
     SYMMETRY_CHECK,
     Instance,
@@ -62,6 +63,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.members.steps import ActionNarrower
+    from dscheck.checker.rules.reduction.local_steps import LocalSteps
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
     from dscheck.checker.rules.runs.footprint import Footprint
@@ -119,6 +121,7 @@ class System(CompiledModel):
         self._narrowing_trials: Counter[str] = Counter()
         self._checked_orders = 0
         self._permutations: PermutationTables | None = None
+        self._local_steps: LocalSteps | None = None
         self._add(fixed_steps(model))
         # The steps that deliver a message are added when it is first sent. `setup` may have sent some.
         for start in model.layout.starts:
@@ -225,25 +228,30 @@ class System(CompiledModel):
         """Run Python on states that the trees do not cover, once for each way to continue after `picks`."""
         with self._timed():
             for tree, state, picks in misses:
-                if tree in self.retired:  # in an earlier part of this round
-                    continue
-                self.identity_audit.sample(tree, state)
-                with self.profiler.tally_of(self.instances[tree]) as tally:
-                    has_met_order = False
-                    for footprint in self._answer(tree, tally.sample(observe_state(state)), picks, state):
-                        self.python_calls += 1
-                        tally.tracked_runs += 1
-                        self.direct.policy.count_tracked_run(tree, footprint)
-                        has_met_order |= footprint.has_met_order
-                        self.add_footprint(tree, footprint)
-                        self.stand_in_audit.sample(tree, state, footprint)
-                self.dict_order_audit.sample(tree, state, has_met_order)
+                if self._local_steps is not None and tree in self._local_steps.trees:
+                    self._local_steps.learn(tree, state)
+                elif tree not in self.retired:  # it may be since an earlier part of this round
+                    self.learn_tree(tree, state, picks)
             if self._unsplit is not None:
                 for tree, state, _ in reversed(misses):
                     self._split_if_costly(tree, state, self._unsplit)
                     self._narrow_if_costly(tree, state, self._unsplit)
                 self._check_split_orders()
             self._update_permutations()
+
+    def learn_tree(self, tree: int, state: list[int], picks: list[int]) -> None:
+        """Add the footprints of one method in one state, and offer them to the audits."""
+        self.identity_audit.sample(tree, state)
+        with self.profiler.tally_of(self.instances[tree]) as tally:
+            has_met_order = False
+            for footprint in self._answer(tree, tally.sample(observe_state(state)), picks, state):
+                self.python_calls += 1
+                tally.tracked_runs += 1
+                self.direct.policy.count_tracked_run(tree, footprint)
+                has_met_order |= footprint.has_met_order
+                self.add_footprint(tree, footprint)
+                self.stand_in_audit.sample(tree, state, footprint)
+        self.dict_order_audit.sample(tree, state, has_met_order)
 
     def _answer(self, tree: int, observe: Observe, picks: list[int], state: list[int]) -> Iterator[Footprint]:
         if tree in self.narrowed:  # `picks` may be from before it was
@@ -355,6 +363,26 @@ class System(CompiledModel):
                 if not (footprint := self.run_in(tree, state_at(path, -1))).result:
                     return "always" if footprint.error is None else "fault", tree, []
         return finding
+
+    # -- local steps
+
+    @property
+    def merges_steps(self) -> bool:
+        return self._local_steps is not None
+
+    def merge_local_steps(self) -> None:
+        """Make all later searches merge local steps. An earlier search must not be used any more."""
+        from dscheck.checker.rules.reduction.local_steps import LocalSteps, list_process_steps
+
+        self._local_steps = LocalSteps(self)
+        for step, place in list(list_process_steps(self)):
+            tree, instance = self.rules.add_local_tree(step), self.instances[step]
+            name = f"local steps of {instance.name}"
+            self.instances.append(Instance(LOCAL, name, instance.args, instance.source, instance.perform))
+            self._local_steps.trees[tree] = step, place
+            if self.has_symmetry:
+                self._add_symmetry_check(tree)
+        self._update_permutations()
 
     # -- symmetry
 

@@ -130,6 +130,7 @@ class AutoWalks:
             disk=None,
             cluster=False,
             symmetry="auto",
+            merge_steps="off",
         )
 
     def _report_progress(self) -> None:
@@ -153,6 +154,7 @@ class AutoWalks:
             levels=tuple(report.levels),
             frontier=report.frontier,
             pruned=report.pruned,
+            has_merged_steps=system.merges_steps,
             store_bytes=report.bytes,
             python_calls=system.python_calls + violation.python_calls,
             seconds=self._budget.elapsed(),

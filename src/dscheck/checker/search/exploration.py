@@ -2,7 +2,7 @@
 
 1. Compile the model into a `System`.
 2. Search, and start again whenever the guess at the model's symmetry changes; see `Exploration._prepare`.
-   A long search pauses for random walks; see auto_walks.py.
+   A long search pauses for random walks (auto_walks.py), and may start again with merged steps.
 3. If nothing is violated, check the liveness properties, and test the model's @view.
 4. Audit the method runs.
 5. Build the `Result`.
@@ -31,6 +31,7 @@ from dscheck.checker.search.checkpoint import Checkpoint, storage_options
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
+from dscheck.checker.search.reduction.merging import plan_merging
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result, build_empty_result
@@ -230,7 +231,10 @@ class Exploration:
             from dscheck.checker.search.temporal.formulas import classify_formulas
 
             self._refutable_formulas, self._safety_formulas = classify_formulas(self._system)
-        can_pause = self._checkpoint is None and self._pool is None
+        has_checkpoint = self._checkpoint is not None
+        self._merge_after = plan_merging(self._system, self._request, has_checkpoint=has_checkpoint)
+        """The number of states after which the search starts again with merged steps; None for never."""
+        can_pause = not has_checkpoint and self._pool is None
         self._reduction = SymmetryReduction(self._system, self._request, can_pause=can_pause)
         if self._checkpoint is not None and self._checkpoint.symmetry_classes is not None:
             self._reduction.restore(self._system, self._checkpoint.symmetry_classes)
@@ -276,6 +280,8 @@ class Exploration:
             reduction.paused, reduction.has_failed = None, False
             self._reset_system()
         self._system.disable_symmetry()
+        if self._merge_after == 0 and not self._system.merges_steps:
+            self._system.merge_local_steps()
         self._search: Search | None = None
         """The engine's explicit search; None if the search is symbolic."""
         if reduction.classes:
@@ -333,7 +339,7 @@ class Exploration:
 
         The stop "states" is such a pause, the user's limit, or the threshold at which symmetry="auto" tries a
         reduction. If the search cannot pause there, the threshold is its state limit. There is no threshold
-        if the user has set such a limit.
+        if the user has set such a limit. At another threshold, the search starts again with merged steps.
         """
         threshold, can_pause = self._reduction.state_threshold, self._reduction.can_pause
         # A pause would write a checkpoint, or merge the states on disk.
@@ -341,7 +347,7 @@ class Exploration:
         next_walks = walks.plan_pause(0) if walks else None
         next_prefixes = FIRST_PREFIX_CHECK if self._refutable_formulas else None
         while True:
-            pauses = (threshold if can_pause else None, next_walks, next_prefixes)
+            pauses = (threshold if can_pause else None, next_walks, next_prefixes, self._merge_after or None)
             report = self._search_breadth_first(
                 progress,
                 states=self._max_states or (None if can_pause else threshold),
@@ -354,6 +360,8 @@ class Exploration:
             if next_prefixes is not None and (stored >= next_prefixes or not report.is_paused):
                 self._check_prefixes()
                 next_prefixes = _PREFIX_CHECK_GROWTH * stored
+            if self._prefix_result is None and report.is_paused and self._try_merging(stored):
+                return self._search_with_pauses(progress)
             is_at_threshold = threshold is not None and stored >= threshold
             if self._prefix_result is not None or not report.is_paused or is_at_threshold:
                 return report
@@ -364,6 +372,18 @@ class Exploration:
                 ):
                     raise _OutOfReach
                 next_walks, self._paused_report = walks.plan_pause(stored), None
+
+    def _try_merging(self, stored: int) -> bool:
+        """Replace the search by one with merged steps if that is due, and return whether it was."""
+        if not self._merge_after or stored < self._merge_after:
+            return False
+        if self._auto_walks is not None and self._auto_walks.violation is not None:
+            self._merge_after = None  # the search goes on only to find a shortest trace
+            return False
+        self._merge_after, self._reduction.paused = 0, None
+        self._system.merge_local_steps()
+        self._search = self._create_explicit_search()
+        return True
 
     def _check_prefixes(self) -> None:
         from dscheck.checker.search.temporal.liveness import check_prefixes

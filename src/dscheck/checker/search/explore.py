@@ -30,6 +30,7 @@ from dscheck.checker.search.request import (
     Audit,
     DeferredModel,
     Engine,
+    MergeSteps,
     Request,
     RunOptions,
     Symmetry,
@@ -97,6 +98,7 @@ def explore(
     engine: Engine = "explicit",
     layers: bool | None = None,
     symmetry: Symmetry = "auto",
+    merge_steps: MergeSteps = "auto",
     direct: Direct = "auto",
     compile: Compile = "on",
     checkpoint: str | PathLike[str] | None = None,
@@ -150,6 +152,9 @@ def explore(
             Default: breadth-first with `depth`, `states`, `coverage` or a @bound.
         symmetry: symmetry reduction over nodes, whose soundness is verified during the search. "auto"
             uses it, if possible, once there are many states; "on" uses it from the start, or raises.
+        merge_steps: whether a step that touches only its own process is merged with the step before it. That
+            keeps the verdict, but not the counts or the shortest trace. "auto" does so, if possible, once a
+            model with remote calls has many states; "on" does so from the start, or raises.
         direct: whether an explicit search runs methods on each state instead of learning
             their footprints. "auto" does so for the methods whose footprints are rarely reused.
         compile: whether the engine runs those methods itself, which is faster. With "check", Python

@@ -84,6 +84,8 @@ class StateGraph:
             yield "the states beyond a @bound were not expanded"
         if self._merged:
             yield "one state stands for all with the same @view"
+        if self.system.merges_steps:
+            yield "local steps are merged with the step before them"
 
     def _find_violated_invariants(self, state: State) -> Iterator[str]:
         model = self.system.model

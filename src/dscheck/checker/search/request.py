@@ -52,6 +52,7 @@ from dscheck.common.shared_options import (
 Audit = Literal["sample", "all", "none"]
 Engine = Literal["explicit", "symbolic", "auto"]
 Symmetry = Literal["on", "off", "auto"]
+MergeSteps = Literal["on", "off", "auto"]
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
@@ -132,6 +133,15 @@ class Request:
     engine: Annotated[Engine, ENGINE] = "explicit"
     layers: Annotated[bool | None, LAYERS] = None
     symmetry: Annotated[Symmetry, SYMMETRY] = "auto"
+    merge_steps: Annotated[
+        MergeSteps,
+        Option(
+            "Engines",
+            "choice",
+            "Merge a step that touches only its own process with the step before it; auto does so in a large "
+            "search of a model with remote calls.",
+        ),
+    ] = "auto"
     direct: Annotated[
         Direct,
         Option(
@@ -175,6 +185,7 @@ class Request:
         require_choice("audit", self.audit, Audit)
         require_choice("engine", self.engine, Engine)
         require_choice("symmetry", self.symmetry, Symmetry)
+        require_choice("merge_steps", self.merge_steps, MergeSteps)
         require_choice("direct", self.direct, Direct)
         require_choice("compile", self.compile, Compile)
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)

@@ -160,6 +160,7 @@ class Result(SearchOutcome):
             "engine": self.engine,
             "race": self.race,
             "symmetry": None if self.symmetry is None else asdict(self.symmetry),
+            "has_merged_steps": self.has_merged_steps,
             **self._evidence_json(),
             "repeat": None if self.invocation is None else str(self.invocation),
             **self._trace_summary_json(),

@@ -172,6 +172,7 @@ class FinishedSearch:
             nodes=None if isinstance(report, Report) else report.nodes,
             trace_unminimized=is_unminimized,
             symmetry=self.reduction.summarize(report),
+            has_merged_steps=system.merges_steps,
             cluster=self.pool.stats if self.pool else None,
             graph=self._build_graph(report),
             mistakes=self._list_warnings(report, finding),
@@ -227,7 +228,11 @@ class FinishedSearch:
         if self.system.model.layout.processes and not are_mistakes_skipped.get():
             store = self._get_store(report)
             is_small = report.stop in ("exhausted", "depth") and report.states <= process_graph.MAX_STATES
-            build_graph = partial(self._build_process_graph, report) if is_small else None
+            build_graph = (
+                partial(self._build_process_graph, report)
+                if is_small and not self.system.merges_steps
+                else None
+            )
             mistakes = chain(stuck.find_stuck_processes(self.system, store, report, build_graph), mistakes)
         try:
             with Phase(phases.WARNINGS, is_whole=True):

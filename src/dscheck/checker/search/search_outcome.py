@@ -148,6 +148,8 @@ class SearchOutcome(ModelOutcome):
 
     symmetry: SymmetryStats | None = None
     """The effect of symmetry reduction, if it was used or refused."""
+    has_merged_steps: bool = False
+    """Whether local steps were merged. The counts and depths then leave out the states before these steps."""
 
     checkpoint: str = ""
     """The folder from which the search can be resumed; empty if there is none."""

@@ -24,7 +24,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.divergence import describe_divergence, hidden_state_error
-from dscheck.checker.rules.instances import SYMMETRY_CHECK
+from dscheck.checker.rules.instances import DERIVED
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import Diverged
 from dscheck.checker.rules.slot import Observation
@@ -173,12 +173,11 @@ def _sample_footprints(system: CompiledModel, sample: int | None, random: Random
 def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
     """Return the trees in random order, taking the methods round-robin, so that a short audit has them all.
 
-    The trees of the kind `SYMMETRY_CHECK` are left out: the engine builds them, and they have no method to
-    run.
+    The `DERIVED` trees are left out, since they have no method to run.
     """
     trees_by_method: dict[str, list[int]] = {}
     for tree, instance in enumerate(system.instances):
-        if instance.kind != SYMMETRY_CHECK and tree not in system.retired:
+        if instance.kind not in DERIVED and tree not in system.retired:
             trees_by_method.setdefault(instance.name, []).append(tree)
     for trees in trees_by_method.values():
         random.shuffle(trees)

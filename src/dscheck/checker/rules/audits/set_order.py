@@ -44,7 +44,7 @@ from dscheck.checker.rules.audits.repetition import (
 from dscheck.checker.rules.audits.set_dependences import Dependence
 from dscheck.checker.rules.audits.set_iteration import SetOrders, Site, current_orders
 from dscheck.checker.rules.audits.set_uses import MESSAGES, SetUses, list_entry_points
-from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
+from dscheck.checker.rules.instances import CONJUNCT, CONTINUATION, DERIVED, STEPS, Instance
 from dscheck.checker.rules.slot import State
 from dscheck.common.errors import ModelError
 from dscheck.common.limits import Budget
@@ -404,7 +404,7 @@ def _select_methods(system: System, only: Container[str] | None) -> dict[str, li
     """Return the trees of each method that may show the order of a set."""
     trees: defaultdict[str, list[int]] = defaultdict(list)
     for tree, instance in enumerate(system.instances):
-        if instance.kind not in (CONTINUATION, CONJUNCT, SYMMETRY_CHECK) and (
+        if instance.kind not in (CONTINUATION, CONJUNCT, *DERIVED) and (
             only is None or instance.name in only
         ):
             trees[instance.name].append(tree)

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.stand_ins import compare_outcomes
 from dscheck.checker.rules.audits.repetition import Repeater, Subject, interleave
-from dscheck.checker.rules.instances import CONTINUATION, PREDICATES, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.instances import CONTINUATION, DERIVED, PREDICATES, STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.slot import State
 
@@ -86,7 +86,7 @@ class StandInAudit:
 
     def _calls_model(self, tree: int) -> bool:
         instance = self._system.instances[tree]
-        return instance.kind not in (SYMMETRY_CHECK, CONTINUATION, "fault", *MONITORED)
+        return instance.kind not in (*DERIVED, CONTINUATION, "fault", *MONITORED)
 
     def _list_along(self, path: Sequence[EngineStep]) -> Iterator[Subject]:
         for (_, _, before), (tree, picks, _) in pairwise(path):

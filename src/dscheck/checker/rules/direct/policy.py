@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from dscheck._engine import FIRST_MEMBER_LABEL
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.instances import CONTINUATION, DERIVED, STEPS
 from dscheck.checker.rules.slot import Group, Slot
 
 if TYPE_CHECKING:
@@ -295,7 +295,7 @@ def _is_eligible(instance: Instance, allows_batches: bool) -> bool:
         return allows_batches
     if instance.kind == "fault":
         return instance.name == "duplicate"
-    return instance.kind not in (SYMMETRY_CHECK, *MONITORED)
+    return instance.kind not in (*DERIVED, *MONITORED)
 
 
 def _round_down(count: int) -> int:

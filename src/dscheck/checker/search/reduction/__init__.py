@@ -1,7 +1,6 @@
-"""Searches that merge equivalent states: by symmetry, or by a @view.
+"""Searches that merge equivalent states: by symmetry, by a @view, or across local steps.
 
-Neither is taken on trust:
-
+    merging.py            decides whether local steps are merged
     symmetry.py           guesses which nodes are interchangeable, and corrects the guess during the search
     symmetry_classes.py   finds those that the initial states allow
     sampled_states.py     refutes wrong guesses early

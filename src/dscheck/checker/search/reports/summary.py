@@ -82,6 +82,8 @@ def _format_covered(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     if result.symmetry is not None:
         qualifier = "including those past the bound" if result.pruned else "of them"
         yield from _format_symmetry(result.symmetry, qualifier)
+    if result.has_merged_steps:
+        yield "reduced", _format_merging(result)
     if result.merged:
         yield "merged", f"{plural(result.merged, 'more state')} with the view of an earlier one"
     yield from _format_auto_walks(result)
@@ -157,6 +159,11 @@ def _list_checked(result: SearchOutcome) -> list[str]:
     decided = (checked for checked in result.properties if checked.name not in result.undecided)
     names = [checked.name for checked in decided if checked.kind != "sometimes"]
     return [*names, "no deadlock"] if result.request.deadlock else names
+
+
+def _format_merging(result: SearchOutcome) -> str:
+    effect = "a shorter trace may exist" if result.trace is not None else "each pair counts as one step"
+    return f"a step that touches only its process is merged with the one before; {effect} (see --merge-steps)"
 
 
 def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str, str]]:

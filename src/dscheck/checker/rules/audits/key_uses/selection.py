@@ -22,14 +22,14 @@ from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
 from dscheck.checker.rules.audits.key_uses.summaries import UnknownUseError, Value
-from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, STEPS, SYMMETRY_CHECK, Instance
+from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, DERIVED, STEPS, Instance
 from dscheck.common.limits import raise_if_out_of_memory
 from dscheck.common.user_frames import nested_codes
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
 
-_WITHOUT_OWN_CODE: Final = (CONJUNCT, CONTINUATION, SYMMETRY_CHECK, TEMPORAL, *MONITORED)
+_WITHOUT_OWN_CODE: Final = (CONJUNCT, CONTINUATION, *DERIVED, TEMPORAL, *MONITORED)
 _BY_COMPUTED_NAME: Final = LOOKUPS | {"setattr", "methodcaller", "__getattribute__"}
 
 

@@ -1,0 +1,29 @@
+"""How a service declares the entries of its variables that are private to one process.
+
+A search may merge a step that touches nothing else (rules/reduction/local_steps.py). A service defines
+
+    def _is_private_access(self, access: Access) -> bool
+
+and returns True only if the access commutes with every step of the other processes and of the service, and
+enables none of them. It may assume that no node crashes any more, and must read no variable.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.nodes import Node
+
+
+class Access(NamedTuple):
+    """A read or a write of one entry of a dict or set, by a process between two of its calls."""
+
+    variable: str
+    key: Any
+    written: Any
+    """The new value of a dict's entry; None for a read."""
+    client: Node | None
+    """The node of the process."""
+    is_alone: bool
+    """Whether that node has no other process."""

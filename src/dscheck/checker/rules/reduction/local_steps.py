@@ -1,0 +1,141 @@
+"""Decides which steps of a process are *local*, so that the engine can merge them with the step before.
+
+    rows = await self.db.select("jobs")         one step runs the SELECT
+    if rows:                                    the next takes the reply, and prepares the UPDATE: it is local
+        await self.db.update("jobs", ...)
+    self.done = True                            the step with this line is not
+
+A step is local if it goes from one unnamed pause to another, has no alternative, and touches only *private*
+places. Those are the process's own variable, and the entries that a service declares private to it, such as
+the buffer of its connection. No step is local while a crash can still happen.
+
+Each instance of a process gets a further tree. Its footprints are those of the ordinary steps, cut off at the
+first access that is not private. docs/design/model-checker.md#local-steps has the argument for soundness.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cache
+from operator import countOf
+from typing import TYPE_CHECKING, Any
+
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.processes.accesses import Access
+from dscheck.checker.notation.processes.positions import UNNAMED
+from dscheck.checker.notation.usage import Usage
+from dscheck.checker.notation.values import key
+from dscheck.checker.rules.runs.footprint import DISABLED
+from dscheck.checker.rules.runs.tracked_run import observe_state
+from dscheck.checker.rules.slot import Observation, Slot, State, View
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck._engine import Path
+    from dscheck.checker.notation.processes.instances import ProcessPlace
+    from dscheck.checker.notation.processes.positions import Paused
+    from dscheck.checker.notation.run import Place
+    from dscheck.checker.rules.runs.footprint import Footprint
+    from dscheck.checker.rules.system import System
+
+
+def list_process_steps(system: System) -> Iterator[tuple[int, ProcessPlace]]:
+    """Yield the tree that resumes each instance of a process from an unnamed pause, with its variable."""
+    places = system.model.layout.processes.places
+    for tree in system.trees("action"):
+        instance = system.instances[tree]
+        for place, process in places.items():
+            is_own = process in vars(instance.source).get("processes", ()) and process.name == instance.name
+            if is_own and key(place.arguments) == key(instance.args):
+                yield tree, place
+
+
+class LocalSteps:
+    """Answers the engine's queries for the trees of local steps."""
+
+    def __init__(self, system: System) -> None:
+        self._system, self._layout, self._slots = system, system.model.layout, system.encoding.slots
+        self.trees: dict[int, tuple[int, ProcessPlace]] = {}
+        """For each tree of local steps: that of all steps of its process, and the process's variable."""
+        places = self._layout.processes.places
+        self._clients = {place: process.find_node(place.arguments) for place, process in places.items()}
+        self._is_used_by_model = cache(Usage(self._layout).mentions)
+
+    def learn(self, tree: int, state: list[int]) -> None:
+        """Add the footprint of a tree in a state."""
+        self._system.rules.learn(tree, *self._derive_footprint(*self.trees[tree], state))
+
+    def _derive_footprint(self, step: int, own: ProcessPlace, state: list[int]) -> tuple[Path, int]:
+        path: dict[int, int] = {}
+
+        def read(place: Place) -> Any:
+            slot = self._slots[place]
+            path[slot.observation.number] = code = slot.observation.evaluate(state)
+            return slot.values[code]
+
+        if self._layout.can_happen("crash") and read(self._layout.budgets["crash"]):
+            return list(path.items()), DISABLED
+        paused: Paused = unpack(read(own))
+        if paused.position != UNNAMED or any(stack.pending_request for stack in paused.list_stacks()):
+            return list(path.items()), DISABLED
+        footprint, observations = self._run(step, state)
+        for label, result in footprint.path:
+            if label == -1:  # a choice with one option
+                continue
+            if label < 0 or not self._may_read(own, observations[label], state):
+                return list(path.items()), DISABLED
+            path[label] = result
+        return list(path.items()), footprint.leaf if self._has_local_effect(
+            own, footprint, state
+        ) else DISABLED
+
+    def _run(self, step: int, state: list[int]) -> tuple[Footprint, dict[int, Observation]]:
+        """Return the first run of a step, and its observations by their numbers.
+
+        The step's own tree gets the footprint too, since audits and traces know only that one.
+        """
+        if (picks := self._system.rules.find_gap(step, state)) is not None:
+            self._system.learn_tree(step, state, picks)
+        observations: dict[int, Observation] = {}
+        observe = observe_state(state)
+
+        def record(observation: Observation) -> int:
+            observations[observation.number] = observation
+            return observe(observation)
+
+        with self._system.profiler.tally_of(self._system.instances[step]):
+            return self._system.run(step, record, (), state), observations
+
+    def _may_read(self, own: ProcessPlace, observation: Observation, state: State) -> bool:
+        """Without further crashes, their counts stay the same, and a node that is up stays up."""
+        subject = observation.subject
+        slot = subject.slot if isinstance(subject, View) else subject
+        if not isinstance(slot, Slot):
+            return False
+        if slot.place in self._layout.up.values():
+            return bool(self._slots.value(slot.place, state))
+        return slot.place in self._layout.crash_counts.values() or self._is_private(own, slot.place)
+
+    def _has_local_effect(self, own: ProcessPlace, footprint: Footprint, state: State) -> bool:
+        writes, updates = footprint.effects
+        # The audit of the order of keys may have to repeat such a run in all states, so these must be stored.
+        if footprint.leaf < 0 or footprint.has_met_order or updates or not writes:
+            return False
+        written = ((self._slots.all()[number], code) for number, code in writes)
+        if not all(self._is_private(own, slot.place, slot.values[code]) for slot, code in written):
+            return False
+        after: Paused = unpack(self._slots.value(own, self._slots.apply(state, writes, updates)))
+        return after.position == UNNAMED
+
+    def _is_private(self, own: ProcessPlace, place: Place, written: Any = None) -> bool:
+        if place is own:
+            return True
+        is_private_access = getattr(place.owner, "_is_private_access", None)
+        if is_private_access is None or place.within is None or self._is_used_by_model(place.name):
+            return False
+        client = self._clients[own]
+        is_alone = countOf(self._clients.values(), client) == 1
+        with suppress(ModelError):  # a subclass has made a variable of a setting that the method reads
+            return bool(is_private_access(Access(place.name, unpack(place.key), written, client, is_alone)))
+        return False

@@ -1,0 +1,73 @@
+"""Decides whether a search merges local steps (rules/reduction/local_steps.py).
+
+With `merge_steps="auto"`, a model with remote calls starts unmerged, and starts again after
+`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.bytecode import list_bound_names, may_have_string
+from dscheck.checker.notation.formulas import StepTest
+from dscheck.checker.notation.views import VIEW
+from dscheck.common.option_names import format_option
+from dscheck.common.options import OptionError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.request import Request
+
+AUTO_THRESHOLD_STATES: Final = 200_000
+_OPTIONS: Final = ("depth", "states", "walks", "coverage", "cluster")
+"""These count every step or state, or have a search of their own."""
+
+
+def plan_merging(system: System, request: Request, *, has_checkpoint: bool) -> int | None:
+    """Return the number of states after which a search should merge local steps; None if it should not.
+
+    Raises:
+        OptionError: The request demands it, but it is not possible.
+    """
+    layout, is_required = system.model.layout, request.merge_steps == "on"
+    if not (is_required or (request.merge_steps == "auto" and layout.processes and layout.remote_nodes)):
+        return None
+    obstacle = format_option("checkpoint") if has_checkpoint else _find_obstacle(system, request)
+    if obstacle and is_required:
+        raise OptionError(f"{format_option('merge_steps', 'on')} does not work with {obstacle}; leave it out")
+    if obstacle:
+        return None
+    return 0 if is_required else AUTO_THRESHOLD_STATES
+
+
+def _find_obstacle(system: System, request: Request) -> str:
+    """Return what rules out the merging; empty if nothing does."""
+    for name in _OPTIONS:
+        if (value := getattr(request, name)) is not None and value is not False:
+            return format_option(name)
+    if request.engine != "explicit":
+        return format_option("engine", request.engine)
+    if not system.model.layout.processes:
+        return "a model without a @process"
+    if system.model.declared(VIEW):
+        return "a @view"
+    for instance in system.instances:
+        if instance.kind in ("every_step", "refines"):
+            return f"@{instance.kind} {instance.name}"
+        if instance.formula is not None and any(
+            isinstance(one, StepTest) for one in instance.formula.atoms()
+        ):
+            return f"the test of a step in {instance.name}"
+    if _may_assign_crashes(system.model.layout):
+        return f"an assignment to `{system.model.layout.budgets['crash']}`"
+    return ""
+
+
+def _may_assign_crashes(layout: Layout) -> bool:
+    """Return whether the model's code may raise a spent budget for crashes again."""
+    if not layout.can_happen("crash"):
+        return False
+    name = layout.budgets["crash"].name
+    codes = (function.__code__ for function in layout.code.list_functions(layout.code.with_setup))
+    return any(name in list_bound_names(code, "attribute") or may_have_string(code, name) for code in codes)
