@@ -11,7 +11,16 @@ from typing import NamedTuple
 
 from dscheck import Caller, Model, Node, Verdict, action, always, at, explore, process, require, var
 from dscheck.services import sql
-from dscheck.services.sql_engine import Connection, ForeignKey, Row, Statement, Table, freeze_columns
+from dscheck.services.sql_engine import (
+    Connection,
+    ForeignKey,
+    IdCounter,
+    Row,
+    Statement,
+    Storage,
+    Table,
+    freeze_columns,
+)
 from dscheck.services.sql_innodb import InnoDbEngine
 from dscheck.services.sql_postgres import PostgresEngine
 
@@ -23,6 +32,23 @@ LEVELS = {
     "mariadb": ("read uncommitted", "read committed", "repeatable read", "serializable"),
     "mariadb-snapshot": ("repeatable read", "serializable", "repeatable read", "read committed"),
 }
+
+
+class PlainStorage(Storage):
+    """The variables of a server as attributes. Two are equal if their dicts are, in any order."""
+
+    _DICTS = ("_table_rows", "_id_counters", "_deleted_entries", "_sessions", "_sessions_by_topic")
+
+    def __init__(self, original=None):
+        self._tables = original._tables if original else ()
+        for name in self._DICTS:
+            setattr(self, name, dict(getattr(original, name, {})))
+
+    def __eq__(self, other):
+        return vars(self) == vars(other)
+
+    def __hash__(self):
+        return hash((frozenset(self._table_rows.items()), frozenset(self._sessions.items())))
 
 
 class Schema(NamedTuple):
@@ -37,14 +63,16 @@ class Schema(NamedTuple):
     def seeds(self):
         return {"t": self.rows, "c": CHILDREN} if self.on_delete else {"t": self.rows}
 
-    def list_tables(self):
-        tables = []
+    def create_storage(self):
+        storage = PlainStorage()
         for name, seed in self.seeds.items():
             rows = tuple(Row(freeze_columns(dict(zip(COLUMNS, values, strict=True)))) for values in seed)
             keys = (ForeignKey("c", "v", "t", self.on_delete, self.is_deferred),) if name == "c" else ()
             indexes = (("v", "id"),) if keys or self.has_index else ()
-            tables.append(Table(name, (("name",),), rows, len(rows), foreign_keys=keys, indexes=indexes))
-        return tuple(tables)
+            storage._tables += (Table(name, (("name",),), keys, indexes),)
+            storage._table_rows[name], storage._id_counters[name] = rows, IdCounter(len(rows))
+            storage._deleted_entries[name] = frozenset()
+        return storage
 
 
 ONE_TABLE = Schema()
@@ -354,8 +382,9 @@ def _list_branches(engine_class, state, statement):
     pending = [[]]
     while pending:
         picks, used = pending.pop(), []
-        engine = Replaying(*state)
+        engine = Replaying(PlainStorage(state))
         engine.execute(statement)
+        engine.store()
         yield engine, frozenset(used)
 
 
@@ -370,21 +399,19 @@ def list_outcomes(engine_class, program, order=None, schema=ONE_TABLE):
     An outcome is the results of each client, and the final rows. This steps the engine, which is much faster
     than a search. With `order`, the next statement is that of its first client that does not wait.
     """
-    start = (schema.list_tables(), ()), ((),) * len(program), frozenset(), order
+    start = schema.create_storage(), ((),) * len(program), frozenset(), order
     outcomes, seen, pending = defaultdict(list), {start}, [start]
     while pending:
         state, results, freedoms, order = pending.pop()
-        waiting = {
-            session.connection.number for session in engine_class(*state).sessions if session.statement
-        }
+        waiting = {session.connection.number for session in engine_class(state).sessions if session.statement}
         ready = [
             number
             for number, client in enumerate(program)
             if number not in waiting and len(results[number]) < len(client.operations)
         ]
         if not ready:
-            assert not state[1], "a transaction waits forever"
-            outcomes[results, sum((to_plain(table.rows) for table in state[0]), ())].append(freedoms)
+            assert not state._sessions, "a transaction waits forever"
+            outcomes[results, sum(map(to_plain, state._table_rows.values()), ())].append(freedoms)
         elif order is not None:
             index = next(index for index, number in enumerate(order) if number in ready)
             ready, order = [order[index]], order[:index] + order[index + 1 :]
@@ -402,7 +429,7 @@ def list_outcomes(engine_class, program, order=None, schema=ONE_TABLE):
                     after[ended.connection.number] += (
                         reply.error.__name__ if reply.error else to_plain(reply.result),
                     )
-                successor = engine.freeze(), tuple(after), freedoms | used, order
+                successor = engine.storage, tuple(after), freedoms | used, order
                 if successor not in seen:
                     seen.add(successor)
                     pending.append(successor)

@@ -136,7 +136,7 @@ class HasOnlyCertainLocks(InnoDbEngine):
 
 class ReusesIds(InnoDbEngine):
     def end(self, session):
-        self.tables = {name: table._replace(last_id=2) for name, table in self.tables.items()}
+        self.set_counter("t", self.get_counter("t")._replace(last_id=2))
         super().end(session)
 
 

@@ -30,6 +30,8 @@ from dscheck.services.sql_engine import (
     Session,
     SqlError,
     Statement,
+    Storage,
+    Topic,
     UniqueViolation,
     Versions,
     add_once,
@@ -109,14 +111,46 @@ def _collate(entry: Key) -> list[tuple[Any, ...]]:
     ]
 
 
+def _get_table_topic(table: str) -> Topic:
+    return "table", table
+
+
 class InnoDbEngine(Engine):
     session_class = _Session
     snapshot_isolation = False
 
+    def __init__(self, storage: Storage) -> None:
+        super().__init__(storage)
+        self._new_deleted: dict[str, frozenset[Key]] = {}
+
+    def store(self) -> None:
+        super().store()
+        self.storage._deleted_entries.update(self._new_deleted)
+
+    def _get_deleted(self, table: str) -> frozenset[Key]:
+        return (
+            self._new_deleted[table] if table in self._new_deleted else self.storage._deleted_entries[table]
+        )
+
+    def get_topic(self, key: Key) -> Topic:
+        return _get_table_topic(key.table)
+
+    def list_topics(self, session: _Session) -> set[Topic]:
+        """Gap locks reach other rows, so the topics are whole tables."""
+        locks = [*session.possible_locks, *([session.request] if session.request else [])]
+        keys = [*(lock.key for lock in locks), *session.writes, *session.new_writes, *session.marked]
+        gaps = {_get_table_topic(gap.table) for gap in session.list_gaps()}
+        return super().list_topics(session) | gaps | set(map(self.get_topic, keys))
+
+    def _list_users(self, table: str, but: Session | None = None) -> list[_Session]:
+        """Return the sessions that have locks or writes in a table, and perhaps others."""
+        topic = _get_table_topic(table)
+        return self.list_others(but, topic) if but else self.list_sessions(topic)
+
     def start(self, session: _Session, statement: Statement) -> None:
         if statement.lock == "NO KEY UPDATE":
             raise ModelError(f"{statement}: only PostgreSQL has this lock; give for_update=True")
-        if statement.values[:1] == (("id", 0),) and self.tables[statement.table].generates_ids:
+        if statement.values[:1] == (("id", 0),) and self.get_counter(statement.table).generates_ids:
             session.statement = statement = replace(statement, values=statement.values[1:])
         self.assign_id(session, statement)
         if statement.is_plain_select and session.isolation == "serializable" and not statement.is_autocommit:
@@ -133,7 +167,7 @@ class InnoDbEngine(Engine):
             return
         if not statement.lock:
             if session.isolation == "read uncommitted":
-                rows = list_rows(self._read_uncommitted(), statement.table)
+                rows = list_rows(self._read_uncommitted(statement.table), statement.table)
             else:
                 rows = self.read_snapshot(session, statement.table)
             session.found = tuple(filter(statement.condition.matches, rows))[: statement.limit]
@@ -149,9 +183,10 @@ class InnoDbEngine(Engine):
             if statement.if_locked is None:
                 raise
 
-    def _read_uncommitted(self) -> Versions:
-        versions = dict(self.committed)
-        for session in self.sessions:
+    def _read_uncommitted(self, table: str) -> Versions:
+        """The result may also have rows of other tables."""
+        versions = dict(self.read_committed(table))
+        for session in self._list_users(table):
             versions |= session.writes | session.new_writes
         return versions
 
@@ -170,7 +205,7 @@ class InnoDbEngine(Engine):
         if row is None:
             if session.locks_gaps:
                 session.add_gap(_Gap(entry.table, entry.is_primary, statement.condition))
-            if entry in self.tables[entry.table].deleted and session.locks_gaps:
+            if session.locks_gaps and entry in self._get_deleted(entry.table):
                 session.possible_locks |= {lock}
             return
         locks = {lock, lock._replace(key=get_key(entry.table, row))}
@@ -188,14 +223,12 @@ class InnoDbEngine(Engine):
             self._apply(session, statement, row)
 
     def _scan_table(self, session: _Session, statement: Statement) -> None:
-        table, has_skipped, below = self.tables[statement.table], False, None
-        uncommitted = self._read_uncommitted()
+        table, has_skipped, below = statement.table, False, None
+        uncommitted = self._read_uncommitted(table)
         session.new_writes, session.passed_writes = session.passed_writes, {}
         session.may_use_index = bool(self._list_usable_indexes(statement))
-        keys = {
-            key for key in uncommitted.keys() | table.deleted if key.table == table.name and key.is_primary
-        }
-        for key in sorted(keys):
+        keys = uncommitted.keys() | self._get_deleted(table)
+        for key in sorted(key for key in keys if key.table == table and key.is_primary):
             if session.cursor and key < session.cursor:
                 continue
             session.cursor, passed_writes = key, dict(session.new_writes)
@@ -211,7 +244,7 @@ class InnoDbEngine(Engine):
                 break
         if session.locks_gaps:
             condition = None if has_skipped else statement.condition
-            session.add_gap(_Gap(table.name, True, condition, below, session.may_use_index))
+            session.add_gap(_Gap(table, True, condition, below, session.may_use_index))
 
     def _list_usable_indexes(self, statement: Statement) -> list[tuple[str, ...]]:
         """Return the secondary indexes that the plan of a scan may read."""
@@ -232,7 +265,8 @@ class InnoDbEngine(Engine):
             self._apply(session, statement, row)
         elif not is_semi_consistent:
             # The row of a statement that waits may not yet be in the index that this one reads.
-            may_miss = session.may_use_index and any(key in one.new_writes for one in self.sessions)
+            users = self._list_users(key.table)
+            may_miss = session.may_use_index and any(key in one.new_writes for one in users)
             self._wait(session, lock, is_certain=statement.condition.matches(uncommitted) and not may_miss)
             if session.locks_gaps and not self.list_holders(session, lock):
                 session.possible_locks |= {lock}
@@ -247,7 +281,7 @@ class InnoDbEngine(Engine):
                 continue
             lock = Lock(get_entry(statement.table, index, row), statement.lock or "")
             self._wait(session, lock, is_certain=False, has_gap=session.locks_gaps)
-            others = self.list_others(session)
+            others = self._list_users(statement.table, but=session)
             if not any(conflicts(lock, other.locks | other.possible_locks) for other in others):
                 session.possible_locks |= {lock}
 
@@ -323,9 +357,9 @@ class InnoDbEngine(Engine):
         self._add_null_entries(session, statement.table, row)
         self._update_indexes(session, statement.table, None, row)
         self._wait_for_scans(session, statement.table, row)
-        table = self.tables[statement.table]
-        if isinstance(row.id, int) and row.id > table.last_id:
-            self.tables[table.name] = table._replace(last_id=row.id)
+        counter = self.get_counter(statement.table)
+        if isinstance(row.id, int) and row.id > counter.last_id:
+            self.set_counter(statement.table, counter._replace(last_id=row.id))
         return row
 
     def _add_entry(self, session: _Session, entry: Key, row: Row) -> Row | None:
@@ -336,7 +370,7 @@ class InnoDbEngine(Engine):
         self._lock_parents(session, entry.table, entry.names, row)
         self._wait(session, check)
         duplicate = self.find_row(session, entry, but=None if entry.is_primary else row)
-        was_deleted = entry in self.tables[entry.table].deleted or Lock(entry, "UPDATE") in session.locks
+        was_deleted = entry in self._get_deleted(entry.table) or Lock(entry, "UPDATE") in session.locks
         if not entry.is_primary and (duplicate or was_deleted):
             session.add_gap(_Gap(entry.table, is_primary=False))
         if duplicate:
@@ -360,7 +394,7 @@ class InnoDbEngine(Engine):
         """The check for a duplicate passes a deleted entry, and locks the next one, which this returns."""
         table, index, _ = check.key
         present = self._list_present_entries(table)
-        entries = dict.fromkeys([check.key, *present, *self.tables[table].deleted])
+        entries = dict.fromkeys([check.key, *present, *self._get_deleted(table)])
         ordered = sorted((key for key in entries if key[:2] == (table, index)), key=_collate)
         for entry in ordered[ordered.index(check.key) + 1 :]:
             lock = check._replace(key=entry)
@@ -378,7 +412,7 @@ class InnoDbEngine(Engine):
     def _wait_for_gap_before(self, session: _Session, table: str, following: Key | None) -> None:
         """The new entry of a key goes after its deleted one, into the gap before the following entry."""
         possible = []
-        for other in self.list_others(session):
+        for other in self._list_users(table, but=session):
             gaps = [gap for gap in other.list_gaps() if gap.table == table]
             gaps = [gap for gap in gaps if gap.may_be_secondary or not gap.is_primary]
             locks = other.locks | other.possible_locks | ({other.request} if other.request else set())
@@ -390,10 +424,9 @@ class InnoDbEngine(Engine):
 
     def _list_present_entries(self, table: str) -> list[Key]:
         """Return the entries of unique keys that no purge can have removed."""
-        present = [
-            entry for row in list_rows(self.committed, table) for entry in self.list_entries(table, row)
-        ]
-        for session in self.sessions:
+        committed = list_rows(self.read_committed(table), table)
+        present = [entry for row in committed for entry in self.list_entries(table, row)]
+        for session in self._list_users(table):
             rows = list_rows(session.writes | session.new_writes, table)
             written = [entry for row in rows for entry in self.list_entries(table, row)]
             present += [entry for entry in written if Lock(entry, "UPDATE") in session.locks]
@@ -435,7 +468,7 @@ class InnoDbEngine(Engine):
             if self._read_own(session, lock.key) is None:
                 if session.locks_gaps:
                     session.add_gap(_Gap(key.parent, True, Condition((("id", parent_id),))))
-                if lock.key in self.tables[key.parent].deleted:
+                if lock.key in self._get_deleted(key.parent):
                     session.possible_locks |= {lock}
                 raise key.report_orphan(parent_id)
             session.locks |= {lock}
@@ -484,17 +517,17 @@ class InnoDbEngine(Engine):
             self._end_request(session)
         if is_certain:  # so the others have not taken it
             modes = ("UPDATE", "SHARE") if lock.mode == "UPDATE" else ("UPDATE",)
-            for other in self.list_others(session):
+            for other in self._list_users(lock.key.table, but=session):
                 other.possible_locks -= {Lock(lock.key, mode) for mode in modes}
         self._require_unchanged(
-            session, lock.key, is_certain=is_certain and bool(self.committed.get(lock.key))
+            session, lock.key, is_certain=is_certain and bool(self.find_committed(lock.key))
         )
 
     def _list_possible_holders(self, session: _Session, lock: Lock) -> list[Session]:
         """A new request may also have to queue behind those that wait."""
         is_new = session.request != lock and not _covers(session.possible_locks, lock)
         holders = []
-        for other in self.list_others(session):
+        for other in self._list_users(lock.key.table, but=session):
             requests = {other.request} if is_new and other.request else set()
             if conflicts(lock, other.locks | other.possible_locks | requests):
                 holders.append(other)
@@ -511,9 +544,9 @@ class InnoDbEngine(Engine):
     def _list_inherited_gaps(self, session: _Session) -> list[_Gap]:
         """If a row is removed, the requests for it become gap locks, except some at the lower levels."""
         request, statement = session.request, session.statement
-        if not (request and statement and request.key.is_primary) or self._read_uncommitted().get(
-            request.key
-        ):
+        if not (request and statement and request.key.is_primary):
+            return []
+        if self._read_uncommitted(request.key.table).get(request.key):
             return []
         is_inherited = session.locks_gaps or request.mode == "SHARE" or statement.verb == "INSERT"
         return [_Gap(request.key.table, is_primary=True)] if is_inherited else []
@@ -523,7 +556,7 @@ class InnoDbEngine(Engine):
     ) -> None:
         """An update waits only if it moves the row into a locked range."""
         certain, possible = [], []
-        for other in self.list_others(session):
+        for other in self._list_users(table, but=session):
             gaps = [*other.list_gaps(), *self._list_inherited_gaps(other)]
             gaps = [gap for gap in gaps if gap.table == table and gap.may_block(row, is_primary=is_primary)]
             if any(gap.blocks(row, old) and (old or not gap.may_be_secondary) for gap in gaps):
@@ -537,7 +570,7 @@ class InnoDbEngine(Engine):
         """Whichever index a scan has read, an insert of a matching row waits in one of them."""
         holders = [
             other
-            for other in self.list_others(session)
+            for other in self._list_users(table, but=session)
             if any(
                 gap.table == table and gap.may_be_secondary and gap.blocks(row) for gap in other.list_gaps()
             )
@@ -591,8 +624,9 @@ class InnoDbEngine(Engine):
 
     def _has_written(self, session: _Session, entry: Key) -> bool:
         """Return whether the entry was there before the statement, even if the transaction has deleted it."""
-        rows = [*list_rows(self.committed, entry.table), *list_rows(session.writes, entry.table)]
-        return any(entry in self._list_secondary_entries(entry.table, row) for row in rows)
+        table = entry.table
+        rows = [*list_rows(self.read_committed(table), table), *list_rows(session.writes, table)]
+        return any(entry in self._list_secondary_entries(table, row) for row in rows)
 
     def _list_secondary_entries(self, table: str, row: Row | None) -> list[Key]:
         if row is None:
@@ -605,5 +639,6 @@ class InnoDbEngine(Engine):
         for name, table in self.tables.items():
             locked = {lock.key for lock in session.locks if lock.key.table == name}
             locked = {key for key in locked if key.names not in table.indexes}
-            deleted = {key for key in locked if not self.find_row(session, key)}
-            self.tables[name] = table._replace(deleted=(table.deleted - locked) | deleted)
+            if locked:
+                deleted = {key for key in locked if not self.find_row(session, key)}
+                self._new_deleted[name] = (self._get_deleted(name) - locked) | deleted

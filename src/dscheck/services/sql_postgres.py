@@ -16,7 +16,10 @@ from dataclasses import dataclass
 from itertools import permutations
 from typing import Any, Final, NamedTuple
 
+from dscheck import Node
 from dscheck.services.sql_engine import (
+    HAS_SNAPSHOT,
+    WAITING,
     Blocked,
     Condition,
     Engine,
@@ -30,6 +33,7 @@ from dscheck.services.sql_engine import (
     Session,
     SqlError,
     Statement,
+    Topic,
     TransactionAborted,
     UniqueViolation,
     add_once,
@@ -45,6 +49,8 @@ _WRITTEN: Final = "WRITTEN"
 """The mode of a lock on an index entry of a row that is written. An insert waits for this lock alone."""
 _CONCURRENT_UPDATE: Final = "another transaction has changed the row since the snapshot"
 _DEPENDENCIES: Final = "its reads and writes conflict with those of concurrent transactions"
+
+_SMALL_NUMBERS: Final = range(64)
 
 
 class _Read(NamedTuple):
@@ -126,10 +132,22 @@ def _overlaps(reads: tuple[_Read, ...], writes: Writes) -> bool:
     return any(read.includes(table, row) for read in reads for table, row in writes)
 
 
+def _abstract(value: Any) -> Any:
+    """Return a value that is the very same for equal ones, such as 1 and True. Most kinds give None."""
+    if isinstance(value, str):
+        return str.__str__(value)
+    if isinstance(value, Node):
+        return value
+    return _SMALL_NUMBERS.index(value) if value in _SMALL_NUMBERS else None
+
+
 class PostgresEngine(Engine):
     session_class = _Session
     _inserted: frozenset[Key] = frozenset()
     """The new rows that were committed in this step."""
+
+    def get_topic(self, key: Key) -> Topic:
+        return key.table, key.names, tuple(map(_abstract, key.values))
 
     def start(self, session: _Session, statement: Statement) -> None:
         if session.is_aborted:
@@ -303,22 +321,23 @@ class PostgresEngine(Engine):
         return [get_key(table, row), *self.list_entries(table, row)] if row else []
 
     def _wait_for_writers(self, session: _Session, entry: Key) -> None:
-        if writers := [other for other in self.list_others(session) if Lock(entry, _WRITTEN) in other.locks]:
+        others = self.list_others(session, self.get_topic(entry))
+        if writers := [other for other in others if Lock(entry, _WRITTEN) in other.locks]:
             raise Blocked(writers)
 
     def list_deadlocked(self) -> list[_Session]:
         """The waiters for a row queue behind each other, so a cycle may pass through any of them."""
         cycle = super().list_deadlocked()
         rows = [session.targets[0] for session in cycle if session.targets]
-        return [one for one in self.sessions if one in cycle or (one.targets and one.targets[0] in rows)]
+        waiters = self.list_sessions(WAITING)
+        return [one for one in waiters if one in cycle or (one.targets and one.targets[0] in rows)]
 
     def finish(self, session: _Session, reply: Reply) -> None:
         super().finish(session, reply)
         session.targets, session.arbiter, session.triggers, session.is_in_trigger = (), (), (), False
 
     def fail(self, session: _Session, error: SqlError) -> None:
-        aborted = _Session(session.connection, session.isolation, is_aborted=True)
-        self.sessions[self.sessions.index(session)] = aborted
+        self.put_session(_Session(session.connection, session.isolation, is_aborted=True))
         self.wake_waiters(session)
 
     def commit(self, session: _Session) -> None:
@@ -327,19 +346,19 @@ class PostgresEngine(Engine):
         if session.isolation == "serializable":
             self._allow_false_positive(session, Statement("COMMIT"))
             self._require_serializable(session)
-            for other in self.list_others(session):
+            for other in self.list_others(session, HAS_SNAPSHOT):
                 if other.isolation == "serializable" and not other.is_aborted:
                     self._record_commit(session, other)
-        for other in self.list_others(session):
-            if other.snapshot is None:  # a new row with the id of a deleted one is not in its snapshot
-                other.targets = tuple(key for key in other.targets if key not in session.deleted)
-            else:
-                other.rekeyed |= {
-                    key
-                    for key in session.writes
-                    if Lock(key, "UPDATE") in session.locks and self._has_triggers(key.table)
-                }
-        self._inserted |= {key for key in session.writes if self.committed.get(key) is None}
+        if session.deleted:
+            for other in self.list_others(session, WAITING):
+                if other.snapshot is None:  # a new row with the id of a deleted one is not in its snapshot
+                    other.targets = tuple(key for key in other.targets if key not in session.deleted)
+        locked = (key for key in session.writes if Lock(key, "UPDATE") in session.locks)
+        if rekeyed := {key for key in locked if self._has_triggers(key.table)}:
+            for other in self.list_others(session, HAS_SNAPSHOT):
+                if other.snapshot is not None:
+                    other.rekeyed |= rekeyed
+        self._inserted |= {key for key in session.writes if self.find_committed(key) is None}
         super().commit(session)
 
     # -- foreign keys
@@ -447,7 +466,9 @@ class PostgresEngine(Engine):
             other.missed_of_pivots |= session.written
         if session.written and session.may_have_missed_write:
             other.may_have_missed_pivot = True
-        thirds = [one for one in self.list_others(session) if one.connection != other.connection]
+        thirds = [
+            one for one in self.list_others(session, HAS_SNAPSHOT) if one.connection != other.connection
+        ]
         if session.reads and any(table in one.read_tables for one in thirds for table, _ in session.written):
             other.may_follow_pivot = True
         # If A has only read, C must have committed before A's snapshot.
