@@ -108,9 +108,15 @@ def label_variable(owner: Any, name: str) -> str:
 class NeedsPrecision(ModelError):  # noqa: N818 - the model is not wrong
     """The states lack something that the model depends on. The message is for callers that cannot restart."""
 
-    def __init__(self, message: str, precision: Precision | None = None) -> None:
+    def __init__(
+        self, message: str, precision: Precision | None = None, lines: Iterable[tuple[str, int]] = ()
+    ) -> None:
         super().__init__(message)
         self.precision = precision or Precision()
+        self.lines = sorted(lines)
+        """The model's lines that may have caused it, if no traceback shows them."""
+        self.method = ""
+        """The method whose tracked run has raised it, if any."""
 
 
 MEMBERS: Final = "<members>"

@@ -222,6 +222,14 @@ def find_splits(layout: Layout, places: Iterable[Place], unsplit: Container[str]
     }
 
 
+def has_parts(layout: Layout, place: Place) -> bool:
+    """Return whether the first value of a place is nested, so that it could be split if it had proxies."""
+    value = _thaw_tree(layout.starts[0].values.get(place, layout.default(place)), place)
+    root = Part(place.owner, place.name, whole=place, path=(), text=str(place))
+    shape = _find_shape([value], root, ())
+    return isinstance(shape, Shape) and len(shape.parts) >= MIN_PARTS
+
+
 def _can_have_proxies(layout: Layout, place: Place, example: Any) -> bool:
     if layout.has_real_object(place.owner, place.name) or (place.within and place.within.has_positions):
         return False

@@ -82,10 +82,13 @@ def confirm_error(error: BaseException, repeat: Callable[[], object]) -> None:
     def find_error() -> object:
         return describe_outcome(repeat)[1]
 
-    if not isinstance(error, ModelError):
-        compare_with_real_objects(find_error, _describe_error(error))
-    elif Replacement("real").call(find_error) is None:  # a proxy's message is better than any other error
-        _compare_at("real", lambda: find_error() is None, usual=False)
+    try:
+        if not isinstance(error, ModelError):
+            compare_with_real_objects(find_error, _describe_error(error))
+        elif Replacement("real").call(find_error) is None:  # a proxy's message is better than any other error
+            _compare_at("real", lambda: find_error() is None, usual=False)
+    except NeedsPrecision as needed:
+        raise needed from error  # its traceback has the line that needs a real object
 
 
 def describe_outcome(perform: Callable[[], object]) -> tuple[object, object]:

@@ -51,6 +51,8 @@ class Auditor:
         self.identity_warnings: list[str] = []
         self.needs_tracked_runs = False
         """Whether the search must be repeated with `direct="off"`."""
+        self.identity_method = ""
+        """The method whose `is` has caused that, if any."""
 
     def run(self, system: System, report: Report | SymbolicReport, search: Search | None) -> None:
         """`search` has the states of an explicit search, if it keeps them."""
@@ -134,7 +136,7 @@ class Auditor:
         if labels := system.list_split_labels():  # the comparison follows the objects of whole places
             raise CannotSplit(labels)
         if _has_run_directly(system) and not self._has_checkpoint:
-            self.needs_tracked_runs = True
+            self.needs_tracked_runs, self.identity_method = True, name
         elif not IdentitySearch(system).compare_with_python(self._budget) or _has_run_directly(system):
             self.identity_warnings.append(
                 f"{name} applies `is` to values, and only some of its runs were compared with Python: "

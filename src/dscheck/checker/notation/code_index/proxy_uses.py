@@ -90,22 +90,42 @@ class ProxyUses:
     @cached_property
     def exposed_names(self) -> frozenset[str] | None:
         """The names of the variables whose proxy might give a wrong result without an error; None for all."""
+        if any(map(self._evaluates_code, self._exposing)):
+            return None  # the evaluated code can name any variable
+        return self._flows.find_names(self._exposing) if self._exposing else frozenset()
+
+    def find_exposure(self, name: str) -> tuple[FunctionType, list[ast.stmt] | None] | None:
+        """Return an entry of `_exposing` because of which a variable is among the `exposed_names`."""
+        for function, guarded in self._exposing.items():
+            if self._evaluates_code(function) or self._can_reach(name, function, guarded):
+                return function, guarded
+        return None
+
+    def find_escape(self, name: str) -> FunctionType | None:
+        """Return a function because of which a variable is among the `escaping_names`."""
+        functions = filter(self._may_call_unknown, self._functions)
+        return next((function for function in functions if self._can_reach(name, function, None)), None)
+
+    def _can_reach(self, name: str, function: FunctionType, statements: list[ast.stmt] | None) -> bool:
+        names = self._flows.find_names({function: statements})
+        return names is None or name in names
+
+    def _evaluates_code(self, function: FunctionType) -> bool:
+        has_gap = id(function) in self._code.references.gaps and id(function) in self._code.reached
+        return has_gap and bool({"eval", "exec"} & used_names(function.__code__))
+
+    @cached_property
+    def _exposing(self) -> dict[FunctionType, list[ast.stmt] | None]:
+        """The functions that might notice a proxy, each with the statements that might; None for all."""
         targets: dict[FunctionType, list[ast.stmt] | None] = {}
         for function in self._functions:
-            has_gap = id(function) in self._code.references.gaps
-            if (
-                has_gap
-                and id(function) in self._code.reached
-                and {"eval", "exec"} & used_names(function.__code__)
-            ):
-                return None  # the evaluated code can name any variable
-            if has_gap or may_inspect_proxy(function.__code__):
+            if id(function) in self._code.references.gaps or may_inspect_proxy(function.__code__):
                 targets[function] = None
             elif may_catch_rejection(function.__code__) and self._has_rejecting_library:
                 guarded = self._list_guarded_statements(function)
                 if guarded != []:
                     targets[function] = guarded
-        return self._flows.find_names(targets) if targets else frozenset()
+        return targets
 
     @cached_property
     def escaping_names(self) -> frozenset[str] | None:

@@ -126,6 +126,8 @@ class DictOrderAudit:
         self.may_leave_open = False
         """Whether the caller decides the open dicts, also for a counterexample."""
         self.open_labels: frozenset[str] = frozenset()
+        self.listing_lines: set[tuple[str, int]] = set()
+        """The lines at which a probe has listed a dict whose order may matter."""
         self._state_count, self._has_all_runs = 0, True
         self._depth: int | None = None
         self._is_complete = True
@@ -419,6 +421,7 @@ class DictOrderAudit:
                 has_step_property = True
                 continue
             prober.runs_left -= 1 if varies_identity else probe_listings(system, tree, state, variation)
+            self.listing_lines |= variation.lines
             if variation.decisions or not variation.has_all_decisions:
                 groups[system.instances[tree].name, frozenset(variation.lines)].append(subject)
             elif len(unlisted) < _UNPROBED_SUBJECTS:

@@ -110,6 +110,7 @@ class Comparison:
             f"{self._name} depends on the order of the keys in {join_with_and(sorted(labels))}; use an "
             "OrderedDict for the order of insertion, choose(...) for any order, or sorted(...)",
             Precision(labels),
+            variation.lines,
         )
 
     def _note_loose_slots(self, varied: tuple[Branch, ...]) -> None:

@@ -93,6 +93,8 @@ class Purity:
     def __init__(self, model: Model) -> None:
         self._code = code = model.layout.code
         self._seen: set[tuple[Function, bool]] = set()
+        self.rejected: ast.AST | None = None
+        """The innermost node because of which the last check has failed, if a node was the reason."""
         modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
         files = {getattr(module, "__file__", None) or "" for module in modules}
         files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
@@ -112,6 +114,7 @@ class Purity:
     def _begin_check(self) -> bool:
         """Return whether the code that may run without a visible call is pure."""
         self._seen.clear()
+        self.rejected = None
         special = (
             one
             for one in self._code.functions
@@ -151,7 +154,11 @@ class Purity:
             if isinstance(node, ast.Call):
                 uses |= dict.fromkeys(_list_passed_functions(node, scope), _Use.CALLED)
                 uses[node.func] = _Use.CONSUMED if _is_consumer(parent, scope) else _Use.CALLED
-        return all(self._allows(node, parent, scope, uses.get(node, _Use.READ)) for node, parent in edges)
+        for node, parent in edges:
+            if not self._allows(node, parent, scope, uses.get(node, _Use.READ)):
+                self.rejected = self.rejected or node
+                return False
+        return True
 
     def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object], use: _Use) -> bool:
         match node:

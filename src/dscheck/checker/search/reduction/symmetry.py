@@ -48,6 +48,7 @@ from dscheck.common.formatting import plural
 if TYPE_CHECKING:
     from dscheck._engine import Search
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.reduction.sampled_states import SampledStates
     from dscheck.checker.search.request import Request
@@ -107,6 +108,8 @@ class SymmetryReduction:
         self._may_give_up = bool(layout.processes) and layout.precision.keeps_all_orders
         """Release 0.6.0 reduced some such models, whose loops now need a precision that rules it out."""
         self._refused: list[str] = []
+        self.asymmetric: Instance | None = None
+        """The latest step or property that has shown an asymmetry."""
         self.can_pause = can_pause
         """Whether the search pauses at `state_threshold`. With a checkpoint or a cluster, it ends there."""
         self.paused: Search | None = None
@@ -179,6 +182,7 @@ class SymmetryReduction:
             case "unlike", check, _:  # an asymmetry; `check` is the engine's own tree that compares `tree`
                 assert search is not None
                 (tree,) = system.instances[check].args
+                self.asymmetric = system.instances[tree]
                 self._refine(system, search, report, tree)
                 return None
         return report
@@ -219,6 +223,7 @@ class SymmetryReduction:
             if before:
                 step, after = system.instances[tree].label(), _describe_depth(len(before) - 1)
                 swap = _describe_permutation([(first, second), (second, first)])
+                self.asymmetric = system.instances[tree]
                 self._refused.append(f"{step} has no counterpart {swap}, {after}")
         return parts
 
