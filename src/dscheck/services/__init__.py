@@ -14,6 +14,7 @@ Each is a node, which you can subclass. Its methods marked @simplification say w
     rabbitmq.py, sqs.py, beanstalkd.py                      the queues of these systems
     log.py            a partitioned log with consumer groups
     kafka.py          the defaults of Kafka
+    display/          how traces show them
 """
 
 from dscheck.services.beanstalkd import Beanstalkd

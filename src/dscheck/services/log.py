@@ -209,6 +209,8 @@ class Log(Node):
         timeouts: How often a consumer that has not crashed may be expelled in one run; by default once.
     """
 
+    _dscheck_presentation = "dscheck.services.display.log:LogPresentation"
+
     partitions: int = 1
     timeouts: int = 1
 

@@ -133,6 +133,8 @@ class Queue(Node):
             have finitely many states. Reading a higher `deliveries` is an error.
     """
 
+    _dscheck_presentation = "dscheck.services.display.queue:QueuePresentation"
+
     order: Literal["any", "fifo", "strict"] = "any"
     timeouts: int = 1
     max_deliveries: int | None = None

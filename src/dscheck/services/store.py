@@ -96,6 +96,8 @@ class Store(Node):
     but not those before an assignment to `data`.
     """
 
+    _dscheck_presentation = "dscheck.services.display.store:StorePresentation"
+
     versions: Literal["etcd", "kubernetes", "redis", "s3"] = "etcd"
     stale_reads: bool = False
     failovers: int = var(0)
@@ -472,6 +474,8 @@ class Informer(Node):
     reads wait until all watches have listed. They are local, and never time out. Properties read `cache`.
     The queue has no order and is not fair, and two processes may work on one key at once.
     """
+
+    _dscheck_presentation = "dscheck.services.display.store:InformerPresentation"
 
     store: Store
     """The store that it watches."""

@@ -9,8 +9,9 @@ from typing import Any, Final
 from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.itf import render_itf
+from dscheck.checker.traces.pictures.lanes import MODEL_LANE
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
-from dscheck.checker.traces.pictures.sequence import MODEL_LANE, REJECTED
+from dscheck.checker.traces.pictures.sequence import REJECTED
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.account import Account

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.terminal import format_trace
+from dscheck.checker.traces.trace import format_shown
 from dscheck.common.text import Line, escape_unprintable, wrap_words
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def _list_steps(trace: Trace) -> list[str]:
 
     The start has the initial messages, and the `free` variables: those that differ between initial states.
     """
-    chosen = [f"{name} = {trace.start[name]}" for name in trace.free]
+    chosen = [f"{name} = {format_shown(value, '; ')}" for name, value in trace.shown_setup.items()]
     chosen += [f"{message} in flight" for message in trace.in_flight]
     start = [f"start with {', '.join(chosen)}"] if chosen else []
     steps = (

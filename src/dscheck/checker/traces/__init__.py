@@ -5,6 +5,7 @@
     hidden_changes.py      finds the changes that a `repr` omits
     from_engine.py         decodes a path into a `Trace`
     process_steps.py       adds what a step of a process did, which execution.py finds
+    presentation.py        shows a service as its user knows it
     slicing.py             marks the steps that do not matter
     ordering.py            groups the steps by node
     evidence.py            builds the `Finding`
@@ -34,6 +35,7 @@ Terms:
               The first entry is (-1, [], the first state). A footprint's `path` is unrelated.
     loop      the number of steps before the cycle of a lasso; None for a finite path. An empty cycle stays
               in the last state. A cycle is passed as a path that ends in its first state.
+    listing   a named part of a service's state, as lines of text, such as the rows of one table
     goal      the condition that a liveness or @sometimes property requires to become true
     trigger   the first condition of a @leads_to, after which its goal must follow
 """

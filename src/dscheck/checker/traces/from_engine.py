@@ -27,6 +27,7 @@ from dscheck.checker.traces.itf_values import (
     encode_variables,
     name_arguments,
 )
+from dscheck.checker.traces.presentation import diff_listings, list_private_variables, read_listings
 from dscheck.checker.traces.slicing import compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
 
@@ -69,6 +70,8 @@ def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Tra
             encode_variables(read_variables(system, start).items()),
             encode_messages(system.view(start).messages()),
         ),
+        listings=read_listings(system, start),
+        internal=list_private_variables(system, start),
     )
 
 
@@ -77,6 +80,7 @@ def build_step(
 ) -> Step:
     old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
     instance, changes = occurrence.instance, tuple(diff_variables(system, before, after, occurrence.instance))
+    private = list_private_variables(system, after)
     step = Step(
         label=occurrence.label,
         kind=instance.kind,
@@ -92,6 +96,8 @@ def build_step(
         others=tuple(name for name in _list_nodes(instance) if name != find_actor(instance)),
         printed=occurrence.printed,
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
+        internal=tuple(change.variable for change in changes if change.variable in private),
+        listings=tuple(diff_listings(system, before, after)),
     )
     if not system.model.layout.processes:
         return step

@@ -14,7 +14,7 @@ from dscheck.common.user_frames import SERVICES
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.run import Place
-    from dscheck.checker.rules.instances import Occurrence
+    from dscheck.checker.rules.instances import Instance, Occurrence
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
     from dscheck.checker.traces.trace import Step
@@ -31,6 +31,7 @@ def describe_process_step(
         return step
     source, calls = trace_step(system, occurrence.instance, states, step.picks)
     own = [place for place in written if layout.processes.find_owner(place)]
+    step = replace(step, process=_find_process(layout, occurrence.instance, own))
     if any(call.is_remote for call in calls):  # the process stays in its line
         step = replace(step, internal=(*step.internal, *map(_name, own)))
     numbers = find_read_slots(system, occurrence.path)
@@ -46,6 +47,15 @@ def describe_process_step(
         and any(_is_calling(system, place, states[1]) for place in own)
     )
     return replace(step, source=source, calls=calls, accessed=accessed, is_local=is_local)
+
+
+def _find_process(layout: Layout, instance: Instance, written: list[Place]) -> str:
+    """A handler's arguments do not say which process takes the message, but that one has moved on."""
+    processes = vars(instance.source)["processes"]
+    places = [place for place, process in layout.processes.places.items() if process in processes]
+    called = [place for place in places if instance.args[: len(place.arguments)] == place.arguments]
+    found = called if len(called) == 1 else [place for place in called or places if place in written]
+    return str(found[0]) if found else ""
 
 
 def _name(place: Place) -> str:

@@ -20,6 +20,8 @@ _STEP_SHAPE: Final = {
     "beside": ([str], None),
     "others?": [str],
     "printed?": [str],
+    "process?": str,
+    "listings?": [{"name": str, "lines": ([str], None), "notes": [str]}],
 }
 _TRACE_SHAPE: Final = {
     **{name: [str] for name in ("free", "nodes", "budgets")},
@@ -27,6 +29,8 @@ _TRACE_SHAPE: Final = {
     "steps": [_STEP_SHAPE],
     "in_flight?": [[str]],
     "loop?": (int, None),
+    "listings?": {"*": [str]},
+    "internal?": [str],
 }
 SAVED_SHAPE: Final = {
     "finding?": ({"kind": str, "name": str, "arguments": {"*": str}}, None),

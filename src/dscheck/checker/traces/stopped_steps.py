@@ -10,8 +10,9 @@ import linecache
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from types import FrameType, TracebackType
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
@@ -23,7 +24,8 @@ from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.traces.explain import MAX_DEPTH, explain_empty_choice, explain_exception, explain_guard
 from dscheck.checker.traces.finding import DisabledStep, Location, Reason
 from dscheck.checker.traces.operands import UNEXPLAINED
-from dscheck.common.user_frames import is_dscheck, last_user_frame
+from dscheck.checker.traces.presentation import explain_service_guard, is_service
+from dscheck.common.user_frames import SERVICES, is_dscheck, last_user_frame
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
@@ -73,7 +75,7 @@ def _list_receivers(system: System, state: State) -> Iterator[DisabledStep]:
 
 def explain_disabled(system: System, tree: int, state: State, picks: Sequence[int]) -> DisabledStep | None:
     """Return the guard that stops a step with these picks; None for a handler without a message."""
-    return _rerun(system, tree, state, picks, _describe)
+    return _rerun(system, tree, state, picks, partial(_describe, system, state))
 
 
 def explain_raising(
@@ -118,7 +120,9 @@ def _rerun(
     return None
 
 
-def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> DisabledStep | None:
+def _describe(
+    system: System, state: State, instance: Instance, run: TrackedRun, raised: BaseException
+) -> DisabledStep | None:
     """Return None for a handler without a message."""
     own = [entry for entry in _walk(raised) if not is_dscheck(entry.tb_frame.f_code.co_filename)]
     label = instance.label(run.delivered)
@@ -129,10 +133,25 @@ def _describe(instance: Instance, run: TrackedRun, raised: BaseException) -> Dis
         obstacle = _find_fault(instance, run) or _find_wait(instance, run)
         return DisabledStep(label, instance.name, (Reason(obstacle),)) if obstacle else None
     frame, line = own[-1].tb_frame, own[-1].tb_lineno
+    if service := _find_service(own):
+        is_own_action = instance.args[:1] == (service,) and hasattr(type(service), instance.name)
+        action = instance.name if is_own_action and "processes" not in vars(instance.source) else None
+        if reason := explain_service_guard(system, state, service, action):
+            return DisabledStep(instance.label(run.delivered), instance.name, (reason,))
     reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
     source = linecache.getline(frame.f_code.co_filename, line).strip()
     guard = Reason(f"the guard in line {line}" + (f": {source}" if source else ""))
     return DisabledStep(label, instance.name, reasons or (guard,), Location(frame.f_code.co_filename, line))
+
+
+def _find_service(entries: Sequence[TracebackType]) -> Node | None:
+    """Return the service in whose own code, and not a subclass's, the last of these calls has stopped."""
+    for frame in (entry.tb_frame for entry in reversed(entries)):
+        if not str(frame.f_globals.get("__name__")).startswith(SERVICES):
+            return None
+        if service := next(filter(is_service, frame.f_locals.values()), None):
+            return cast(Node, service)
+    return None
 
 
 def _explain_requirement(frame: FrameType, line: int) -> tuple[Reason, ...]:

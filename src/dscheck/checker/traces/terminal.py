@@ -19,6 +19,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.rounds import LONG_TRACE_LINES, Fold, find_folds
+from dscheck.checker.traces.trace import format_shown
 from dscheck.common.files import make_relative
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
@@ -27,7 +28,7 @@ from dscheck.common.text import Line
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import DisabledStep, Finding, Reason
-    from dscheck.checker.traces.trace import Step, Trace
+    from dscheck.checker.traces.trace import Shown, Step, Trace
 
 
 _MAX_SOURCE_LINES: Final = 6
@@ -75,8 +76,19 @@ def list_folds(trace: Trace) -> list[Fold]:
 
 
 def format_start(trace: Trace) -> Iterator[Line]:
-    yield from (Line("change", f"       {name} = {trace.start[name]}") for name in trace.free)
+    yield from _format_variables(trace.shown_setup)
     yield from (Line("sent", f"     + {message}") for message in trace.in_flight)
+
+
+def _format_variables(state: Mapping[str, Shown]) -> Iterator[Line]:
+    for name, value in state.items():
+        if isinstance(value, str):
+            yield Line("change", f"       {name} = {value}")
+        elif len(value) <= 1:
+            yield Line("change", f"       {name}: {format_shown(value)}")
+        else:
+            yield Line("change", f"       {name}:")
+            yield from (Line("change", f"         {line}") for line in value)
 
 
 def format_step(step: Step, *, shows_calls: bool = True) -> Iterator[Line]:
@@ -97,6 +109,8 @@ def format_step(step: Step, *, shows_calls: bool = True) -> Iterator[Line]:
         yield Line("note", f"       {event}")
     for text in step.printed:
         yield Line("plain", f"       printed: {text}")
+    for note in step.notes:
+        yield Line("change" if step.is_needed else "note", f"       {note}")
     for change in step.shown_changes:
         yield Line(role(change.variable, "change"), f"       {change}")
     for message in step.removed:
@@ -144,16 +158,16 @@ def format_raising_step(finding: Finding, number: int) -> Iterator[Line]:
 
 
 def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
-    def format_state(title: str, variables: Mapping[str, str], messages: Sequence[object]) -> list[Line]:
+    def format_state(title: str, position: int | None, messages: Sequence[object]) -> list[Line]:
         return [
             Line("heading", f"     {title}:"),
-            *(Line("change", f"       {name} = {value}") for name, value in variables.items()),
+            *_format_variables(trace.shown_state(position)),
             *(Line("sent", f"       in flight: {message}") for message in messages),
         ]
 
     return (
-        format_state("the first state", trace.start, trace.in_flight),
-        format_state("the last state", trace.end, trace.in_flight_at_end),
+        format_state("the first state", 0, trace.in_flight),
+        format_state("the last state", None, trace.in_flight_at_end),
     )
 
 

@@ -26,6 +26,9 @@ from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError
 from dscheck.common.spelling import suggest
 
+Shown = str | tuple[str, ...]
+"""The text of a variable, or the lines of a listing."""
+
 
 @dataclass(frozen=True, slots=True)
 class Change:
@@ -42,6 +45,28 @@ class Change:
 
     def __str__(self) -> str:
         return self.summary or format_change(self.variable, self.before, self.after)
+
+
+@dataclass(frozen=True, slots=True)
+class ListingChange:
+    """The change of one listing of a service in a step; see presentation.py."""
+
+    name: str
+    """``db1.rows('users')``."""
+    lines: tuple[str, ...] | None
+    """Its content after the step; None if the service no longer has it."""
+    notes: tuple[str, ...] = ()
+    """What reports print for the step. It is empty if the step's call says enough."""
+
+    def to_json(self) -> dict[str, Any]:
+        lines = None if self.lines is None else list(self.lines)
+        return {"name": self.name, "lines": lines, "notes": list(self.notes)}
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> ListingChange:
+        return cls(
+            data["name"], None if data["lines"] is None else tuple(data["lines"]), tuple(data["notes"])
+        )
 
 
 _VERBS = {"invoke": "invokes", "respond": "gets", "abandon": "gives up", "fail": "fails"}
@@ -173,10 +198,18 @@ class Step:
     """The changed variables that only implement its calls, and that reports leave out."""
     is_local: bool = False
     """Whether it only runs a process up to a remote call, and accesses no variable."""
+    process: str = ""
+    """For a step of a process: its instance, as in ``work(w1)``."""
+    listings: tuple[ListingChange, ...] = ()
 
     @property
     def shown_changes(self) -> list[Change]:
         return [change for change in self.changes if change.variable not in (*self.hidden, *self.internal)]
+
+    @property
+    def notes(self) -> list[str]:
+        """What it has changed in services, in words."""
+        return [note for change in self.listings if change.name not in self.hidden for note in change.notes]
 
     @property
     def shown_choices(self) -> list[str]:
@@ -216,6 +249,8 @@ class Step:
             "accessed": list(self.accessed),
             "internal": list(self.internal),
             "is_local": self.is_local,
+            "process": self.process,
+            "listings": [change.to_json() for change in self.listings],
         }
 
     @classmethod
@@ -241,6 +276,8 @@ class Step:
             accessed=tuple(data.get("accessed", ())),
             internal=tuple(data.get("internal", ())),
             is_local=data.get("is_local", False),
+            process=data.get("process", ""),
+            listings=tuple(map(ListingChange.from_json, data.get("listings", ()))),
         )
 
 
@@ -266,10 +303,14 @@ class Trace:
     """
     encoded: EncodedValues = field(default=EncodedValues(), compare=False, repr=False)
     """The values of the initial state, for the Informal Trace Format. JSON does not keep them."""
+    listings: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The initial state of the services, as reports show it: the lines of each listing."""
+    internal: tuple[str, ...] = ()
+    """The private variables of the services, which reports replace by the listings."""
 
     def hide(self, names: Iterable[str]) -> Trace:
         """Return the trace without the changes of some variables in its reports; see `select_variables`."""
-        hidden = select_variables(names, self.start)
+        hidden = select_variables(names, [*self.start, *self.listings])
         return replace(self, steps=tuple(replace(step, hidden=hidden) for step in self.steps))
 
     def states(self) -> Iterator[Mapping[str, str]]:
@@ -279,6 +320,24 @@ class Trace:
         for step in self.steps:
             state = state | {change.variable: change.after for change in step.changes}
             yield state
+
+    def shown_state(self, position: int | None = None) -> dict[str, Shown]:
+        """Return the state after so many steps, or the last one, as reports show it.
+
+        It has the lines of each listing, and the text of each variable that is not private to a service.
+        """
+        state: dict[str, Shown | None] = {**self.listings, **self.start}
+        for step in self.steps[:position]:
+            state.update((change.variable, change.after) for change in step.changes)
+            state.update((change.name, change.lines) for change in step.listings)
+        return {name: one for name, one in state.items() if one is not None and name not in self.internal}
+
+    @property
+    def shown_setup(self) -> dict[str, Shown]:
+        """The `free` variables at the start. If a service has a private one, its listings replace that."""
+        services = tuple(f"{name.partition('.')[0]}." for name in self.free if name in self.internal)
+        listings = {name: lines for name, lines in self.listings.items() if name.startswith(services)}
+        return listings | {name: self.start[name] for name in self.free if name not in self.internal}
 
     def messages(self) -> Iterator[tuple[TraceMessage, ...]]:
         """Yield the messages in flight at the start and after each step, the oldest first."""
@@ -313,6 +372,8 @@ class Trace:
             "budgets": list(self.budgets),
             "in_flight": [list(astuple(message)) for message in self.in_flight],
             "loop": self.loop,
+            "listings": {name: list(lines) for name, lines in self.listings.items()},
+            "internal": list(self.internal),
         }
 
     @classmethod
@@ -327,6 +388,8 @@ class Trace:
             budgets=tuple(data["budgets"]),
             in_flight=tuple(TraceMessage(*message) for message in data.get("in_flight", ())),
             loop=data.get("loop"),  # absent in older results
+            listings={name: tuple(lines) for name, lines in data.get("listings", {}).items()},
+            internal=tuple(data.get("internal", ())),
         )
 
 
@@ -345,6 +408,17 @@ def select_variables(names: Iterable[str], variables: Collection[str]) -> frozen
             )
         selected += by_name[name]
     return frozenset(selected)
+
+
+def list_lines(value: Shown | None) -> tuple[str, ...]:
+    """Return at least one line. None stands for a listing that the state lacks."""
+    if isinstance(value, tuple):
+        return value or ("none",)
+    return (value or "",)
+
+
+def format_shown(value: Shown | None, separator: str = "\n") -> str:
+    return separator.join(list_lines(value))
 
 
 def format_call(step: Step) -> str:

@@ -11,7 +11,7 @@ import click
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.replay import Replay
 from dscheck.checker.traces.terminal import format_finding, format_step
-from dscheck.checker.traces.trace import Trace
+from dscheck.checker.traces.trace import Trace, list_lines
 from dscheck.cli.output.console import show
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
@@ -71,8 +71,11 @@ def _format_end(outcome: Replay) -> Iterator[Line]:
 
 
 def _format_state(trace: Trace, position: int) -> Iterator[Line]:
-    state = list(trace.states())[position]
-    rows = [Row([name, str(value)]) for name, value in state.items()]
+    rows = [
+        Row(["" if index else name, line])
+        for name, value in trace.shown_state(position).items()
+        for index, line in enumerate(list_lines(value))
+    ]
     yield from format_table(Table((), rows), _STATE_MARGIN)
     in_flight = list(iter_in_flight(trace))[position]
     yield from (Line("sent", f"{_STATE_MARGIN}{message}") for message in in_flight)

@@ -232,7 +232,8 @@ function drawState() {
     repeats && create('span', { class: 'tag' }, repeats));
   const cell = (variable, value) => {
     const isChanged = last !== null && Object.hasOwn(last.before, variable);
-    return create('td', { class: isChanged && 'changed', title: isChanged && `was ${last.before[variable]}`, 'data-variable': variable }, value);
+    return create('td', { class: isChanged && 'changed', title: isChanged && `was ${last.before[variable]}`, 'data-variable': variable },
+      value.includes('\n') ? value.split('\n').map(text => create('div', {}, text)) : value);
   };
   const table = ({ owners, rows }) => create('table', {},
     create('thead', {}, create('tr', {}, create('th', {}), owners.map(owner => create('th', {}, owner || 'model')))),

@@ -139,7 +139,8 @@ class Session:
 
     def _query(self, request: Json) -> Json:
         if request["command"] == "preview":
-            return {"step": view.describe_step(self._stepper.preview(self._get_step(request["index"])))}
+            step = self._stepper.preview(self._get_step(request["index"]))
+            return {"step": view.describe_step(step, self._stepper.trace.shown_state())}
         name = f"{type(self._stepper.model).__name__}-{self._stepper.position}.json"
         return {"file": name, "text": json.dumps(self._stepper.to_json(), indent=2)}
 
@@ -261,9 +262,8 @@ class Session:
         states = current.position.system.initial
         if len(states) == 1:
             return None
-        listed = self._stepper.initial_states[:_MAX_INITIAL_STATES]
         return {
             "count": len(states),
             "current": current.position.find_initial_index(),
-            "states": [", ".join(map(" = ".join, variables.items())) for variables in listed],
+            "states": list(view.describe_initial_states(current.position, _MAX_INITIAL_STATES)),
         }

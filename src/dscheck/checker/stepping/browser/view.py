@@ -16,9 +16,12 @@ from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.stepping.browser.listing import list_process_code
 from dscheck.checker.stepping.moves import MAX_OUTCOMES
 from dscheck.checker.stepping.statuses import describe_moment
+from dscheck.checker.traces.from_engine import format_variables
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.page import build_tables
+from dscheck.checker.traces.presentation import read_listings
 from dscheck.checker.traces.terminal import format_finding, format_step, list_facts
+from dscheck.checker.traces.trace import format_shown
 from dscheck.common.formatting import join_first
 
 if TYPE_CHECKING:
@@ -26,7 +29,7 @@ if TYPE_CHECKING:
     from dscheck.checker.stepping.positions import Position
     from dscheck.checker.stepping.statuses import Case, PropertyStatus
     from dscheck.checker.traces.finding import DisabledStep, Finding, Location, Reason
-    from dscheck.checker.traces.trace import Step
+    from dscheck.checker.traces.trace import Shown, Step
     from dscheck.common.text import Line
 
 Json = dict[str, Any]
@@ -46,20 +49,31 @@ def describe_state(position: Position) -> Json:
         "length": position.find_end().number,
         "repeats": "" if repeated is None else f"same as {describe_moment(repeated.number)}",
         "code": list_process_code(position),
-        "tables": list(build_tables(trace.end.items())),
-        "last": None if step is None else describe_step(step),
+        "tables": list(build_tables((name, format_shown(one)) for name, one in trace.shown_state().items())),
+        "last": None if step is None else describe_step(step, trace.shown_state(position.number - 1)),
         "inFlight": [str(message) for message in trace.in_flight_at_end],
         "hasMessages": bool(position.system.model.declared("receive")),
     }
 
 
-def describe_step(step: Step) -> Json:
+def describe_step(step: Step, before: Mapping[str, Shown]) -> Json:
+    """`before` is the state in which it is taken, as reports show that."""
+    values = {change.variable: change.before for change in step.changes if change.variable in before}
+    listings = {change.name: format_shown(before.get(change.name)) for change in step.listings}
     return {
         "label": step.label,
         "effects": _describe_lines(format_step(step)),
-        "before": {change.variable: change.before for change in step.changes},
+        "before": values | listings,
         "sent": [str(message) for message in step.sent],
     }
+
+
+def describe_initial_states(position: Position, limit: int) -> Iterator[str]:
+    """Yield for each of the first initial states that in which they differ."""
+    system, trace = position.system, position.build_trace()
+    for state in system.initial[:limit]:
+        start = replace(trace, start=format_variables(system, state), listings=read_listings(system, state))
+        yield ", ".join(f"{name} = {format_shown(value, '; ')}" for name, value in start.shown_setup.items())
 
 
 def draw_run(position: Position, finding: Finding | None = None, loop: int | None = None) -> str:

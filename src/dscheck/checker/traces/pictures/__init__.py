@@ -2,6 +2,7 @@
 set-up.
 
     arrows.py      matches each message's send with its delivery or loss
+    lanes.py       gives several processes of one node a lane each
     sequence.py    SVG
     mermaid.py     Mermaid text
     dot.py         Graphviz text

@@ -1,7 +1,7 @@
 """Rendering of a trace as a Graphviz space-time diagram.
 
-Each step is a box, in a cluster for its node. Grey lines join the steps of one node, and arrows lead from the
-step that sends a message to the one that receives it.
+Each step is a box, in a cluster for its node or its process. Grey lines join the steps of one cluster, and
+arrows lead from the step that sends a message to the one that receives it.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.traces.pictures.arrows import Delivery, find_arrows
+from dscheck.checker.traces.pictures.lanes import Lanes
 from dscheck.checker.traces.terminal import format_start
 from dscheck.checker.traces.trace import format_call
 
@@ -34,8 +35,10 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
     if trace.free:
         label = "\n".join(["set-up", *(line.text.strip() for line in format_start(trace))])
         yield f"0 [label={quote(label)}];"
-    for name in dict.fromkeys(step.actor for step in trace.steps):
-        numbers = [number for number, step in enumerate(trace.steps, 1) if step.actor == name]
+    lanes = Lanes(trace.steps)
+    clusters = [step.process if lanes.of_step(step) == [step.process] else step.actor for step in trace.steps]
+    for name in dict.fromkeys(clusters):
+        numbers = [number for number, cluster in enumerate(clusters, 1) if cluster == name]
         yield f"subgraph {quote(f'cluster {name}')} {{ label={quote(name)}; color=gray;"
         yield from (
             f"  {number} [{_format_attributes(number, trace.steps[number - 1])}];" for number in numbers
@@ -55,7 +58,8 @@ def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 def _format_attributes(number: int, step: Step) -> str:
     calls = (f"calls {call}" for call in step.calls)
-    parts = [f"{number}. {format_call(step)}", *step.source, *calls, *step.operations, *step.shown_changes]
+    parts = [f"{number}. {format_call(step)}", *step.source, *calls, *step.operations]
+    parts += [*step.notes, *step.shown_changes]
     label = "\n".join(map(str, parts))
     colour = ', fillcolor="#fbe3e0"' if step.kind == "fault" else ""
     return f"label={quote(label)}{colour}{'' if step.is_needed else ', fontcolor=gray'}"

@@ -7,15 +7,17 @@
         n0->>n1: Put(value='A')
         Note over n1: 2. on_put(s1)<br/>s1.value: None => 'A'
 
-A step without a node is a note across all lanes, and so is the finding.
+A step without a node is a note across all lanes, and so is the finding. The lanes of one node's processes are
+in a `box`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
+from dscheck.checker.traces.pictures.lanes import MODEL_LANE, Lanes
 from dscheck.checker.traces.terminal import format_start
 from dscheck.checker.traces.trace import format_call
 from dscheck.common.text import escape_unprintable
@@ -26,8 +28,6 @@ if TYPE_CHECKING:
 
 _ARROWS: Final = {Delivery.RECEIVED: "->>", Delivery.LOST: "-x", Delivery.IN_FLIGHT: "--)"}
 
-_MODEL_LANE: Final = "model"
-"""The caller for a process without a node."""
 _ANONYMOUS_LANE: Final = "anonymous"
 """The sender of messages that have no source."""
 
@@ -38,41 +38,53 @@ def render_mermaid(trace: Trace, finding: Finding | None = None) -> str:
 
 
 def _render_lines(trace: Trace, finding: Finding | None) -> Iterator[str]:
-    transmissions, nodes = find_arrows(trace), trace.nodes or (_MODEL_LANE,)
+    transmissions, nodes = find_arrows(trace), trace.nodes or (MODEL_LANE,)
     if any(not arrow.message.src for arrow in transmissions):  # every Mermaid arrow needs a source
         nodes = (_ANONYMOUS_LANE, *nodes)
-    if any(step.calls and not step.actor for step in trace.steps) and _MODEL_LANE not in nodes:
-        nodes = (*nodes, _MODEL_LANE)
-    lanes = {name: f"n{index}" for index, name in enumerate(nodes)}  # a node name may be a Mermaid keyword
-    yield from (f"participant {lane} as {_escape(name)}" for name, lane in lanes.items())
+    assignment = Lanes(trace.steps)
+    is_model_split = len(assignment.of_node(MODEL_LANE)) > 1
+    has_model_lane = is_model_split or any(step.calls and not step.actor for step in trace.steps)
+    if has_model_lane and MODEL_LANE not in nodes:
+        nodes = (*nodes, MODEL_LANE)
+    names = (name for node in nodes for name in assignment.of_node(node))
+    lanes = {name: f"n{index}" for index, name in enumerate(names)}  # a node name may be a Mermaid keyword
+    for node in nodes:
+        own = [f"participant {lanes[name]} as {_escape(name)}" for name in assignment.of_node(node)]
+        yield from [f"box transparent {_escape(node)}", *own, "end"] if len(own) > 1 else own
+
+    def format_arrows(arrows: Iterable[Arrow]) -> Iterator[str]:
+        return (_format_arrow(arrow, _find_ends(arrow, trace, assignment), lanes) for arrow in arrows)
+
     if trace.free:
         chosen = (_escape(line.text.strip()) for line in format_start(trace))
-        yield f"Note over {_span_all(lanes)}: {'<br/>'.join(['set-up', *chosen])}"
+        yield f"Note over {_span(lanes.values())}: {'<br/>'.join(['set-up', *chosen])}"
     for number, step in enumerate(trace.steps, 1):
         if trace.loop == number - 1:
             yield "loop forever"
-        yield from (_format_arrow(arrow, lanes) for arrow in transmissions if arrow.arrived == number)
+        yield from format_arrows(arrow for arrow in transmissions if arrow.arrived == number)
         if not step.is_local:
-            yield from (line for call in step.calls for line in _format_call(call, step, lanes))
-            yield f"Note over {lanes.get(step.actor) or _span_all(lanes)}: {number}. {_format_step(step)}"
+            own = [lanes[name] for name in assignment.of_step(step) if name in lanes]
+            for call in step.calls:
+                callee = own[0] if call.node == step.actor else lanes[call.node]
+                yield from _format_call(call, step, own[0], callee)
+            has_own_lane = own and (step.actor or (step.process and is_model_split))
+            span = _span(own if has_own_lane else lanes.values())
+            yield f"Note over {span}: {number}. {_format_step(step)}"
     if trace.loop is not None and trace.steps[trace.loop :]:
         yield "end"
-    yield from (
-        _format_arrow(arrow, lanes) for arrow in transmissions if arrow.delivery is Delivery.IN_FLIGHT
-    )
+    yield from format_arrows(arrow for arrow in transmissions if arrow.delivery is Delivery.IN_FLIGHT)
     if finding is not None:
         suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
-        yield f"Note over {_span_all(lanes)}: ✕ {_escape(finding.name + suffix)}"
+        yield f"Note over {_span(lanes.values())}: ✕ {_escape(finding.name + suffix)}"
 
 
 def _format_step(step: Step) -> str:
-    parts = [format_call(step), *step.source, *step.operations, *step.shown_changes]
+    parts = [format_call(step), *step.source, *step.operations, *step.notes, *step.shown_changes]
     return "<br/>".join(_escape(str(part)) for part in parts)
 
 
-def _format_call(call: TraceCall, step: Step, lanes: dict[str, str]) -> Iterator[str]:
+def _format_call(call: TraceCall, step: Step, caller: str, callee: str) -> Iterator[str]:
     """A delayed request is drawn as the message that it becomes."""
-    caller, callee = lanes[step.actor or _MODEL_LANE], lanes[call.node]
     if call.has_run:
         yield f"{caller}->>{callee}: {_escape(call.request)}"
         arrow, reply = "--x" if call.fault else "-->>", call.reply.removeprefix("-> ") or "None"
@@ -81,14 +93,20 @@ def _format_call(call: TraceCall, step: Step, lanes: dict[str, str]) -> Iterator
         yield f"{caller}-x{callee}: {_escape(call.request)}"
 
 
-def _format_arrow(arrow: Arrow, lanes: dict[str, str]) -> str:
-    src, dst = arrow.message.src or _ANONYMOUS_LANE, arrow.message.dst
+def _find_ends(arrow: Arrow, trace: Trace, assignment: Lanes) -> tuple[str, str]:
+    sender, receiver = (trace.steps[number - 1] if number else None for number in (arrow.sent, arrow.arrived))
+    src = assignment.of_message(arrow.message.src, sender)
+    return src or _ANONYMOUS_LANE, assignment.of_message(arrow.message.dst, receiver)
+
+
+def _format_arrow(arrow: Arrow, ends: tuple[str, str], lanes: dict[str, str]) -> str:
+    src, dst = ends
     route = lanes.get(src, src) + _ARROWS[arrow.delivery] + lanes.get(dst, dst)
     return f"{route}: {_escape(arrow.message.body)}"
 
 
-def _span_all(lanes: dict[str, str]) -> str:
-    names = list(lanes.values())
+def _span(lanes: Iterable[str]) -> str:
+    names = list(lanes)
     first, last = names[0], names[-1]
     return first if first == last else f"{first},{last}"
 

@@ -26,7 +26,9 @@ const show = index => {
       const row = create('tr'); row.append(create('th', variable));
       owners.forEach((owner, index) => { const name = owner ? `${owner}.${variable}` : variable;
         const cell = create('td', '', changed.has(name) ? 'changed' : ''), value = values.get(name) ?? start[index];
-        for (const part of value.split(/(?<=[(=])/)) cell.append(part, create('wbr'));  // allow line breaks after ( and =
+        const lines = value.split('\n');  // a listing may have several
+        for (const text of lines) { const line = lines.length > 1 ? cell.appendChild(create('div')) : cell;
+          for (const part of text.split(/(?<=[(=])/)) line.append(part, create('wbr')); }  // allow line breaks after ( and =
         row.append(cell); });
       table.append(row); }
     panel.append(table); }
@@ -37,7 +39,7 @@ const show = index => {
     panel.append(create('h3', 'in flight'), list.children.length ? list : create('p', 'nothing', 'note')); } };
 const move = (delta, block) => { show(current + delta); stripes[Math.max(0, current - first)]?.scrollIntoView({ block }); };
 if (panel) {
-  const parts = document.querySelector('.story'), diagram = document.querySelector('.wide');
+  const parts = document.querySelector('.story'), diagram = document.querySelector('.story .wide');
   const arrange = () => { parts.classList.remove('broad');
     parts.classList.toggle('broad', diagram.scrollWidth > diagram.clientWidth); };
   arrange(); addEventListener('resize', arrange);

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from html import escape
-from itertools import groupby, islice
+from itertools import groupby, islice, zip_longest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.traces.pictures import sequence
@@ -20,6 +20,7 @@ from dscheck.checker.traces.terminal import (
     format_trace,
     list_folds,
 )
+from dscheck.checker.traces.trace import format_shown, list_lines
 from dscheck.common.formatting import plural
 from dscheck.common.report import html
 from dscheck.common.report.tree import Paragraph, Preformatted, Report, Row, Section, Table
@@ -81,7 +82,14 @@ def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
 
 
 def _render_states(trace: Trace) -> str:
-    rows = [Row([name, trace.start.get(name, ""), value]) for name, value in trace.end.items()]
+    first, last = trace.shown_state(0), trace.shown_state()
+    rows = [
+        Row(cells)
+        for name in first | last
+        for cells in zip_longest(
+            [name], list_lines(first.get(name)), list_lines(last.get(name)), fillvalue=""
+        )
+    ]
     messages = ["; ".join(map(str, in_flight)) for in_flight in (trace.in_flight, trace.in_flight_at_end)]
     if any(messages):
         rows.append(Row(["in flight", *messages]))
@@ -116,13 +124,18 @@ def _format_spent_budgets(trace: Trace) -> Iterator[str]:
 
 
 def _build_script_data(trace: Trace) -> dict[str, Any]:
+    first = trace.shown_state(0)
+    names = dict.fromkeys([*first, *(change.name for step in trace.steps for change in step.listings)])
     return {
-        "start": list(build_tables(trace.start.items())),
+        "start": list(build_tables((name, format_shown(first.get(name))) for name in names)),
         "steps": [
             {
                 "label": step.label,
                 "effects": [line.text.strip() for line in format_step(step)],
-                "changes": [[change.variable, change.after] for change in step.changes],
+                "changes": [
+                    *([change.variable, change.after] for change in step.changes if change.variable in names),
+                    *([change.name, format_shown(change.lines)] for change in step.listings),
+                ],
             }
             for step in trace.steps
         ],

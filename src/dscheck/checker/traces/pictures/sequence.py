@@ -7,6 +7,8 @@ Time runs down, with one row for each step:
       1      [put] -----.      |          + Put(value='A') c1->s1
       2        |         '-> [on_put]     s1.value: None => 'A'
 
+Several processes of one node have a lane each, within one frame; see lanes.py.
+
 A call is an arrow to a second box, on the callee's lane. A local step has an empty row of little height.
 
 Lengths are in pixels. A `role` is the CSS class that gives a line of text its colour.
@@ -19,6 +21,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
+from dscheck.checker.traces.pictures.lanes import MODEL_LANE, Lanes
 from dscheck.checker.traces.terminal import format_start, format_step
 from dscheck.checker.traces.trace import Step, TraceCall, format_call
 from dscheck.common.html.document import colours
@@ -34,8 +37,6 @@ MAX_STEPS: Final = 400
 """Of a longer trace, only the last steps are drawn."""
 REJECTED: Final = "rejected"
 """The kind of a last step that a log of `dscheck follow` has, but that the model cannot take."""
-MODEL_LANE: Final = "model"
-"""The lane of steps that belong to no node."""
 
 _GUTTER_WIDTH: Final = 40.0
 _HEADER_HEIGHT: Final = 44.0
@@ -43,6 +44,7 @@ _LINE_HEIGHT: Final = 15.0
 _BOX_HALF_HEIGHT: Final = 11.0
 """For a box with one line."""
 _LOCAL_STEP_HEIGHT: Final = 4.0
+_FRAME_MARGIN: Final = 14.0
 _CALL_GAP: Final = 44.0
 """What a lane needs beyond the width of a callee's box, for the arrows."""
 _ANONYMOUS_ARROW_LENGTH: Final = 26.0
@@ -82,8 +84,8 @@ class _Box:
 class _Row:
     number: int
     step: Step
-    lane: str | None
-    """None if it has no box: for the set-up, and for a fault of the network."""
+    lanes: list[str]
+    """Those that have its box: usually one, but none for the set-up, and for a fault of the network."""
     box: _Box
     """It has the action, and the message that it receives."""
     notes: list[tuple[str, str]]
@@ -115,6 +117,9 @@ class _Row:
 @dataclass
 class _Layout:
     rows: list[_Row]
+    assignment: Lanes
+    nodes: list[str]
+    """Those that are drawn."""
     lanes: dict[str, float] = field(default_factory=dict)
     """The x coordinate of the middle of each lane."""
     notes_x: float = 0.0
@@ -148,7 +153,7 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
         *(_render_stripe(layout, row) for row in layout.rows),
         *_render_partitions(layout),
         *_render_loop(layout, trace),
-        *(_render_lane(layout, name) for name in layout.lanes),
+        *(part for node in layout.nodes for part in _render_node(layout, node)),
         *(_render_arrow(layout, arrow, index) for index, arrow in enumerate(visible)),
         *(part for row in layout.rows for part in _render_step(layout, row)),
     ]
@@ -167,7 +172,7 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
         height=round(height),
         style=None if alone else f"min-width: {_MIN_SCALE * layout.width:.0f}px",
         role="img",
-        aria_label=f"{len(trace.steps)} steps of {len(layout.lanes)} nodes",
+        aria_label=f"{len(trace.steps)} steps of {len(layout.nodes)} nodes",
     )
 
 
@@ -177,13 +182,14 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
 def _compute_layout(trace: Trace, finding: Finding | None) -> _Layout:
     first = max(0, len(trace.steps) - MAX_STEPS)
     rows = [_build_setup_row(trace)] if trace.free and not first else []
-    rows += [_build_row(number, step) for number, step in enumerate(trace.steps[first:], first + 1)]
-    layout = _Layout(rows)
-    names = _select_lanes(trace, rows, finding)
+    lanes = Lanes(trace.steps[first:])
+    rows += [_build_row(number, step, lanes) for number, step in enumerate(trace.steps[first:], first + 1)]
+    layout = _Layout(rows, lanes, _select_nodes(trace, rows, finding))
+    names = [name for node in layout.nodes for name in lanes.of_node(node)]
     widths = {name: text_width(name) + 30 for name in names}
     for row in rows:
-        if row.lane is not None:
-            widths[row.lane] = max(widths[row.lane], row.width + 22)
+        for name in row.lanes:
+            widths[name] = max(widths[name], row.width + 22)
         for name, box in row.callees.items():
             widths[name] = max(widths[name], box.width + _CALL_GAP)
     right = _GUTTER_WIDTH
@@ -198,7 +204,7 @@ def _compute_layout(trace: Trace, finding: Finding | None) -> _Layout:
 
 def _build_setup_row(trace: Trace) -> _Row:
     lines = [("note", "set-up"), *((line.role, line.text.strip()) for line in format_start(trace))]
-    return _Row(0, Step("set-up"), None, _Box([]), _wrap_notes(lines))
+    return _Row(0, Step("set-up"), [], _Box([]), _wrap_notes(lines))
 
 
 def _wrap_notes(lines: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
@@ -209,9 +215,9 @@ def _wrap_notes(lines: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
     ]
 
 
-def _build_row(number: int, step: Step) -> _Row:
+def _build_row(number: int, step: Step, lanes: Lanes) -> _Row:
     if step.is_local:
-        return _Row(number, step, None, _Box([]), [])
+        return _Row(number, step, [], _Box([]), [])
     is_network_fault = step.kind == "fault" and step.name in _NETWORK_FAULTS
     lines = [("bad", step.label)] if is_network_fault else []
     if step.kind == REJECTED:
@@ -220,7 +226,7 @@ def _build_row(number: int, step: Step) -> _Row:
         lines.append(("note", step.place))
     lines += [(line.role, line.text.strip()) for line in format_step(step, shows_calls=False)]
     if is_network_fault:
-        return _Row(number, step, None, _Box([]), _wrap_notes(lines))
+        return _Row(number, step, [], _Box([]), _wrap_notes(lines))
     callees: dict[str, _Box] = {}
     for call in step.calls:
         if call.has_run and call.node != step.actor:
@@ -229,7 +235,7 @@ def _build_row(number: int, step: Step) -> _Row:
         else:
             lines.append(("bad" if call.fault else "sent", f"calls {call}"))
     box = _Box(list(_format_box(step)))
-    return _Row(number, step, step.actor or MODEL_LANE, box, _wrap_notes(lines), callees)
+    return _Row(number, step, lanes.of_step(step), box, _wrap_notes(lines), callees)
 
 
 def _format_callee(call: TraceCall) -> Iterator[tuple[str, str]]:
@@ -249,15 +255,16 @@ def _format_box(step: Step) -> Iterator[tuple[str, str]]:
         yield from (("message", part) for part in wrap_words(step.message.body, _BOX_COLUMNS))
 
 
-def _select_lanes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -> list[str]:
+def _select_nodes(trace: Trace, rows: Iterable[_Row], finding: Finding | None) -> list[str]:
     involved = {value for _, value in finding.arguments} if finding is not None else set()
     for row in rows:
-        involved |= {row.lane or "", *row.step.others, *row.step.accessed}
+        involved |= {row.step.actor or MODEL_LANE} if row.lanes else set()
+        involved |= {*row.step.others, *row.step.accessed}
         involved |= {call.node for call in row.step.calls}
         for message in (*row.step.sent, row.step.message):
             involved |= {message.src, message.dst} if message is not None else set()
-    lanes = [name for name in trace.nodes if name in involved]
-    return [*lanes, MODEL_LANE] if MODEL_LANE in involved and MODEL_LANE not in lanes else lanes
+    nodes = [name for name in trace.nodes if name in involved]
+    return [*nodes, MODEL_LANE] if MODEL_LANE in involved and MODEL_LANE not in nodes else nodes
 
 
 # -- rendering
@@ -272,18 +279,30 @@ def _render_stripe(layout: _Layout, row: _Row) -> str:
     return element("g", stripe, number, class_=classes, data_step=row.number)
 
 
-def _render_lane(layout: _Layout, name: str) -> str:
-    """Render a node's name and its line, which has another style while the node is down."""
+def _render_node(layout: _Layout, node: str) -> Iterator[str]:
+    """Render the lanes of a node. If it has several, a frame surrounds their names."""
+    names = layout.assignment.of_node(node)
+    if len(names) > 1:
+        first, last = names[0], names[-1]
+        left = layout.lanes[first] - text_width(first) / 2 - _FRAME_MARGIN
+        right = layout.lanes[last] + text_width(last) / 2 + _FRAME_MARGIN
+        frame = element("rect", x=left, y=6.0, width=right - left, height=32, rx=9, style="fill: none")
+        yield element("g", title(f"the processes of {node}"), frame, class_="lane")
+    yield from (_render_lane(layout, name, node) for name in names)
+
+
+def _render_lane(layout: _Layout, name: str, node: str) -> str:
+    """Render a lane's name and its line, which has another style while the node is down."""
     x, segment_top, parts = layout.lanes[name], _HEADER_HEIGHT - 6, []
     is_up = True
-    for row in [row for row in layout.rows if row.lane == name]:
-        after = {change.variable: change.after for change in row.step.changes}.get(f"{name}.up")
+    for row in [row for row in layout.rows if name in row.lanes]:
+        after = {change.variable: change.after for change in row.step.changes}.get(f"{node}.up")
         if after is not None and after != str(is_up):
             parts.append(_render_lifeline(x, segment_top, row.middle, is_up))
             segment_top, is_up = row.middle, not is_up
     parts.append(_render_lifeline(x, segment_top, layout.bottom + 4, is_up))
     parts.append(render_lane_name(name, x))
-    return element("g", *parts, class_="lane", data_node=name)
+    return element("g", *parts, class_="lane", data_node=node)
 
 
 def _render_lifeline(x: float, top: float, bottom: float, is_up: bool) -> str:
@@ -333,7 +352,10 @@ def _render_arrow(layout: _Layout, arrow: Arrow, index: int) -> str:
     If the sending step is not drawn, the arrow starts at the top of the diagram.
     """
     source, target = layout.find_row(arrow.sent), layout.find_row(arrow.arrived)
-    start_x, end_x = layout.lanes.get(arrow.message.src), layout.lanes.get(arrow.message.dst)
+    start_x, end_x = (
+        layout.lanes.get(layout.assignment.of_message(node, row.step if row else None))
+        for node, row in ((arrow.message.src, source), (arrow.message.dst, target))
+    )
     if end_x is not None and target is not None and not arrow.message.src:  # no sender: a short arrow
         start_x, source = end_x - target.width / 2 - _ANONYMOUS_ARROW_LENGTH, target
     if start_x is None or end_x is None:
@@ -374,13 +396,13 @@ def _describe_arrow(arrow: Arrow) -> str:
 
 def _render_step(layout: _Layout, row: _Row) -> Iterator[str]:
     faded = "" if row.step.is_needed else " irrelevant"
-    if row.lane is not None:
+    if row.lanes:
         others = dict.fromkeys((*row.step.others, *row.step.accessed))
         called = {call.node for call in row.step.calls}
         links = [part for name in others if name not in called for part in _render_link(layout, row, name)]
-        box = _render_box(row.box, layout.lanes[row.lane], row.middle)
-        yield from _render_calls(layout, row, layout.lanes[row.lane], faded)
-        yield element("g", title(row.step.label), *links, *box, class_=f"step {row.step.kind}{faded}")
+        boxes = [part for name in row.lanes for part in _render_box(row.box, layout.lanes[name], row.middle)]
+        yield from _render_calls(layout, row, layout.lanes[row.lanes[0]], faded)
+        yield element("g", title(row.step.label), *links, *boxes, class_=f"step {row.step.kind}{faded}")
     for index, (role, note) in enumerate(row.notes):
         y = row.top + 20 + _LINE_HEIGHT * index
         yield text(note, x=layout.notes_x, y=y, class_=f"effect {role}{faded}")
@@ -399,7 +421,7 @@ def _render_calls(layout: _Layout, row: _Row, caller_x: float, faded: str) -> It
 
     A delayed request has the arrow of the message that it becomes.
     """
-    for name, call in {call.node: call for call in row.step.calls if call.node != row.lane}.items():
+    for name, call in {call.node: call for call in row.step.calls if call.node != row.step.actor}.items():
         if not call.has_run and row.step.sent:
             continue
         callee_x, box = layout.lanes[name], row.callees.get(name, _Box([]))
@@ -426,10 +448,10 @@ def _render_level_arrow(start_x: float, end_x: float, y: float, *, is_lost: bool
 
 def _render_link(layout: _Layout, row: _Row, name: str) -> Iterator[str]:
     """Render a line to another node among the step's arguments, unless a message arrow leads there."""
-    if row.lane is None or any(message.dst == name for message in row.step.sent):
+    if any(message.dst == name for message in row.step.sent):
         return
     x = layout.lanes[name]
-    yield element("line", x1=layout.lanes[row.lane], x2=x, y1=row.middle, y2=row.middle)
+    yield element("line", x1=layout.lanes[row.lanes[0]], x2=x, y1=row.middle, y2=row.middle)
     yield element("circle", cx=x, cy=row.middle, r=3.5)
 
 
@@ -445,9 +467,10 @@ def _render_verdict(layout: _Layout, finding: Finding, verdict: list[str]) -> It
     nodes = [value for _, value in finding.arguments]
     y = layout.bottom + 12
     yield element("line", x1=0.0, x2=layout.width, y1=y - 6, y2=y - 6, class_="end")
-    for name, x in layout.lanes.items():
-        if name in nodes:
-            yield element("circle", cx=x, cy=y - 6, r=6, class_="failed")
+    for node in layout.nodes:
+        if node in nodes:
+            for name in layout.assignment.of_node(node):
+                yield element("circle", cx=layout.lanes[name], cy=y - 6, r=6, class_="failed")
     yield from (
         text(line, x=8.0, y=y + 14 + _LINE_HEIGHT * index, class_="effect bad")
         for index, line in enumerate(verdict)

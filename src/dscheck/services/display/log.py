@@ -1,0 +1,72 @@
+"""A log in a trace: its records by partition, the committed offsets, and what each consumer is assigned."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import ClassVar, Final, Self
+
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.presentation import Clients, Presentation
+from dscheck.services.log import Consumer, Log, Member, Record
+
+_OFFSETS: Final = "offsets"
+_STATUSES: Final = {
+    "new": "has not joined yet",
+    "expelled": "is expelled",
+    "fenced": "is expelled and fenced",
+}
+
+
+class LogPresentation(Presentation):
+    requirements: ClassVar = {
+        "rebalance": "a consumer that joins or has left, and that the others of its group are in poll",
+        "expel": "a running member of a group, and that its timeouts are not used up",
+        "auto_commit": "a consumer with auto_commit that may commit new positions now",
+        "reset_offset": "a consumer in poll that has no offset for a partition",
+    }
+
+    def __init__(self, log: Log, clients: Clients) -> None:
+        self._log = log
+        self._records = {
+            f"records({partition})": list(map(_format_record, log.records(partition)))
+            for partition in range(log.partitions)
+        }
+        self.listings = {
+            **self._records,
+            _OFFSETS: [
+                f"{group!r} has committed offset {offset} of partition {partition}"
+                for group, partition, offset in log._committed
+            ],
+            "consumers": [_describe_member(member, clients) for member in log._members],
+        }
+
+    def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
+        """A rebalance prints its assignments itself."""
+        for partition, (name, records) in enumerate(self._records.items()):
+            for record in records[len(earlier._records.get(name, ())) :]:
+                yield name, f"{self._log}: partition {partition} gets {record}"
+        for line in self.listings[_OFFSETS]:
+            if line not in earlier.listings[_OFFSETS]:
+                yield _OFFSETS, f"{self._log}: {line}"
+
+
+def _format_record(record: Record) -> str:
+    key = "" if record.key is None else f" with the key {format_value(record.key)}"
+    return f"{format_value(record.value)}{key} at offset {record.offset}"
+
+
+def _describe_member(member: Member, clients: Clients) -> str:
+    consumer = member.consumer
+    name = clients.find_process(
+        consumer._caller.node, lambda one: isinstance(one, Consumer) and one == consumer
+    )
+    status = "has crashed" if member.has_crashed else _STATUSES.get(member.status)
+    assigned = ", ".join(
+        f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"
+        for partition, offset in member.positions
+    )
+    if status is None:
+        text = f"reads {assigned or 'no partition'}"
+    else:
+        text = f"{status}, and was assigned {assigned}" if assigned else status
+    return f"{name or consumer} of {consumer.group!r} {text}"

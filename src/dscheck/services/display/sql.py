@@ -1,0 +1,135 @@
+"""A database in a trace: its committed rows by table, and its open transactions.
+
+    db1.rows('jobs'): Row(id=1, state='new')
+    db1.transactions:
+      w1 is in a transaction at read committed
+      w1 has not committed an update of jobs(id=1): state 'new' => 'taken'
+      w1 holds an exclusive lock on jobs(id=1)
+
+The changes of a step are the differences between two states. So if a commit lets a waiting statement commit
+too, a row that both have written shows one change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, ClassVar, Final, Self
+
+from dscheck.checker.notation.values import format_value
+from dscheck.checker.traces.presentation import Clients, Presentation
+from dscheck.services.display.sql_locks import describe_locks, describe_wait, format_key
+from dscheck.services.sql import Sql, Transaction
+from dscheck.services.sql_engine import Connection, Key, Row, Statement, format_connection, list_rows
+
+_TRANSACTIONS: Final = "transactions"
+
+
+class SqlPresentation(Presentation):
+    requirements: ClassVar = {
+        "disconnect": "a connection whose client has crashed, or has abandoned it",
+        "run_abandoned_statement": "a statement whose call was cancelled before it arrived",
+        "expire_lock_wait": "lock_waits_expire = True, and a statement that waits",
+        "expire_idle_transaction": "idle_transactions_expire = True, and an idle transaction",
+    }
+
+    def __init__(self, db: Sql, clients: Clients) -> None:
+        self._db, self._engine = db, db._load()
+        sessions = self._engine.sessions
+        self._names = {one.connection: _name_client(db, one.connection, clients) for one in sessions}
+        self._waits = {
+            one.connection: describe_wait(self._engine, one, self._names) for one in sessions if one.waits_for
+        }
+        self.listings = {
+            _name_table(table): list(map(_format_row, list_rows(self._engine.committed, table)))
+            for table in self._engine.tables
+        }
+        self.listings[_TRANSACTIONS] = [
+            f"{self._names[one.connection]} {text}" for one in sessions for text in self._describe(one)
+        ]
+
+    def _describe(self, session: Any) -> Iterator[str]:
+        connection, statement = session.connection, session.statement
+        if getattr(session, "is_aborted", False):
+            yield "is in an aborted transaction"
+        elif not (statement and statement.is_autocommit):
+            yield f"is in a transaction at {session.isolation}"
+        if connection.client and connection.client.has_crashed:
+            yield "has crashed, but its connection is still open"
+        elif connection in self._db._abandoned:
+            yield "has abandoned its connection, which is still open"
+        if stale := sorted(key for key in session.snapshot or () if key not in session.writes):
+            yield f"has a snapshot from before the last commit to {', '.join(map(format_key, stale))}"
+        yield from (f"has not committed {change}" for change in self._list_uncommitted(session))
+        yield from describe_locks(session)
+        if connection in self._waits:
+            yield f"is blocked in {statement}"
+            yield self._waits[connection]
+
+    def _list_uncommitted(self, session: Any) -> list[str]:
+        writes, committed = session.writes | session.new_writes, self._engine.committed
+        changed = sorted(key for key, row in writes.items() if row != committed.get(key))
+        return [_describe_write(key, committed.get(key), writes[key]) for key in changed]
+
+    def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
+        old, new = earlier._engine.committed, self._engine.committed
+        for key in sorted(old | new):
+            if old.get(key) != new.get(key):
+                change = _describe_write(key, old.get(key), new.get(key))
+                yield _name_table(key.table), f"{self._db} commits {change}"
+        for session in earlier._engine.sessions:
+            changes = earlier._list_uncommitted(session)
+            if changes and self._has_rolled_back(earlier, session):
+                name = earlier._names[session.connection]
+                yield _TRANSACTIONS, f"{self._db} rolls back the changes of {name}: {'; '.join(changes)}"
+        for connection, wait in self._waits.items():
+            if wait != earlier._waits.get(connection):
+                yield _TRANSACTIONS, f"{self._names[connection]} {wait}"
+
+    def explain_wait(self) -> dict[str, list[str]]:
+        return {_TRANSACTIONS: [f"{self._names[one]} {wait}" for one, wait in self._waits.items()]}
+
+    def _has_rolled_back(self, earlier: Self, session: Any) -> bool:
+        """Return False if in doubt: a waiter may have overwritten what the session has committed."""
+        later = self._engine.find_session(session.connection)
+        if later is not None and (later.writes or later.statement):
+            return False
+        for other in earlier._engine.list_others(session):
+            may_commit = other.statement and (
+                other.statement.is_autocommit or other.statement.verb == "COMMIT"
+            )
+            if may_commit and self._engine.find_session(other.connection) is None:
+                return False
+        old, new = earlier._engine.committed, self._engine.committed
+        return all(old.get(key) == new.get(key) for key in session.writes | session.new_writes)
+
+
+def _name_table(table: str) -> str:
+    return f"rows({table!r})"
+
+
+def _name_client(db: Sql, connection: Connection, clients: Clients) -> str:
+    def is_handle(value: object) -> bool:
+        if isinstance(value, Transaction):
+            return value._db is db and value._connection == connection and value._state in ("idle", "busy")
+        return isinstance(value, Statement) and value.is_autocommit and value.connection == connection
+
+    node = connection.client.node if connection.client else None
+    return clients.find_process(node, is_handle) or format_connection(connection)
+
+
+def _format_row(row: Row) -> str:
+    return f"Row({', '.join(f'{name}={format_value(value)}' for name, value in row)})"
+
+
+def _describe_write(key: Key, old: Row | None, new: Row | None) -> str:
+    if old is None or new is None:
+        row = new or old
+        assert row is not None
+        return f"{'an insert into' if new else 'a delete from'} {key.table}: {_format_row(row)}"
+    before, after = ({name: format_value(value) for name, value in row} for row in (old, new))
+    columns = (
+        f"{name} {before.get(name, 'absent')} => {after.get(name, 'absent')}"
+        for name in before | after
+        if before.get(name) != after.get(name)
+    )
+    return f"an update of {format_key(key)}: {', '.join(columns)}"
