@@ -30,6 +30,7 @@ from dscheck.common.text import escape_unprintable
 from dscheck.common.user_frames import SERVICES
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.run import Place
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
 
@@ -40,25 +41,26 @@ class Clients:
     """The processes in one state, for the names of a service's clients."""
 
     def __init__(self, system: System, state: State) -> None:
-        self._places, self._view = system.model.layout.processes.places, system.view(state)
+        self._model, self._view = system.model, system.view(state)
+        self._places = system.model.layout.processes.places
 
-    def find_process(self, node: Node | None, is_handle: Callable[[Any], bool]) -> str | None:
-        """Return the label of the process that has a handle, such as a transaction, among its locals.
+    def find_process(self, node: Node | None, has_handle: Callable[[list[Any]], bool]) -> str | None:
+        """Return the label of the process that has a handle, such as a transaction, in one of its calls.
 
-        The result is None if the node's name says as much, or if not exactly one of its processes has it.
+        `has_handle` gets the locals of each call. The result is None if the node has only one process, since
+        its name then says as much, or unless exactly one process has the handle.
         """
-        owner = node or next((place.owner.layout.model for place in self._places), None)
-        places = [place for place in self._places if place.owner is owner]
+        places = [place for place in self._places if place.owner is (node or self._model)]
         if node is not None and len(places) == 1:
             return None
-        labels = [str(place) for place in places if any(map(is_handle, self._list_locals(place)))]
+        labels = [str(place) for place in places if any(map(has_handle, self._list_locals(place)))]
         return labels[0] if len(labels) == 1 else None
 
-    def _list_locals(self, place: Any) -> Iterator[Any]:
-        """Include those of its helpers, and the items of lists."""
+    def _list_locals(self, place: Place) -> Iterator[list[Any]]:
+        """A list, such as a batch, stands for its items."""
         for stack in unpack(self._view.value(place)).list_stacks():
-            for value in (value for call in stack.calls for value in call.frame[1:]):
-                yield from value if type(value) is list else [value]
+            for call in stack.calls:
+                yield [item for one in call.frame[1:] for item in (one if type(one) is list else [one])]
 
 
 class Presentation(ABC):

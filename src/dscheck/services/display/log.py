@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.presentation import Clients, Presentation
@@ -57,9 +57,11 @@ def _format_record(record: Record) -> str:
 
 def _describe_member(member: Member, clients: Clients) -> str:
     consumer = member.consumer
-    name = clients.find_process(
-        consumer._caller.node, lambda one: isinstance(one, Consumer) and one == consumer
-    )
+
+    def has_handle(values: list[Any]) -> bool:
+        return any(isinstance(value, Consumer) and value == consumer for value in values)
+
+    name = clients.find_process(consumer._caller.node, has_handle)
     status = "has crashed" if member.has_crashed else _STATUSES.get(member.status)
     assigned = ", ".join(
         f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import ClassVar, Final, NamedTuple, Self
+from typing import Any, ClassVar, Final, NamedTuple, Self
 
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.presentation import Clients, Presentation
@@ -61,8 +61,8 @@ def _find_status(queue: Queue, entry: Entry, clients: Clients) -> str:
         return "in flight, but no consumer holds it"
     receipt = next(one for one in entry.receipts if queue._is_held(entry._replace(receipts=(one,))))
 
-    def is_handle(value: object) -> bool:
-        handle = value._receipt if isinstance(value, Delivery) else value
-        return isinstance(handle, Receipt) and handle == receipt
+    def has_handle(values: list[Any]) -> bool:
+        handles = (value._receipt if isinstance(value, Delivery) else value for value in values)
+        return any(isinstance(handle, Receipt) and handle == receipt for handle in handles)
 
-    return f"in flight at {clients.find_process(receipt.consumer.node, is_handle) or receipt}"
+    return f"in flight at {clients.find_process(receipt.consumer.node, has_handle) or receipt}"

@@ -19,7 +19,7 @@ from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.presentation import Clients, Presentation
 from dscheck.services.display.sql_locks import describe_locks, describe_wait, format_key
 from dscheck.services.sql import Sql, Transaction
-from dscheck.services.sql_engine import Connection, Key, Row, Statement, format_connection, list_rows
+from dscheck.services.sql_engine import Connection, Key, Row, format_connection, list_rows
 
 _TRANSACTIONS: Final = "transactions"
 
@@ -108,13 +108,15 @@ def _name_table(table: str) -> str:
 
 
 def _name_client(db: Sql, connection: Connection, clients: Clients) -> str:
-    def is_handle(value: object) -> bool:
-        if isinstance(value, Transaction):
-            return value._db is db and value._connection == connection and value._state in ("idle", "busy")
-        return isinstance(value, Statement) and value.is_autocommit and value.connection == connection
+    def has_handle(values: list[Any]) -> bool:
+        connections = (value for value in values if isinstance(value, Connection))
+        if any(value is db for value in values) and connection in connections:  # a statement is running
+            return True
+        transactions = (value for value in values if isinstance(value, Transaction) and value._db is db)
+        return any(one._connection == connection and one._state in ("idle", "busy") for one in transactions)
 
     node = connection.client.node if connection.client else None
-    return clients.find_process(node, is_handle) or format_connection(connection)
+    return clients.find_process(node, has_handle) or format_connection(connection)
 
 
 def _format_row(row: Row) -> str:

@@ -83,13 +83,10 @@ def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
 
 def _render_states(trace: Trace) -> str:
     first, last = trace.shown_state(0), trace.shown_state()
-    rows = [
-        Row(cells)
-        for name in first | last
-        for cells in zip_longest(
-            [name], list_lines(first.get(name)), list_lines(last.get(name)), fillvalue=""
-        )
-    ]
+    rows: list[Row] = []
+    for name in first | last:
+        columns = [name], list_lines(first.get(name)), list_lines(last.get(name))
+        rows += map(Row, zip_longest(*columns, fillvalue=""))
     messages = ["; ".join(map(str, in_flight)) for in_flight in (trace.in_flight, trace.in_flight_at_end)]
     if any(messages):
         rows.append(Row(["in flight", *messages]))
