@@ -24,13 +24,13 @@ from dscheck import (
     services,
     var,
 )
+from dscheck.checker.notation.presentation import load_presentation
 from dscheck.checker.stepping.browser import view
 from dscheck.checker.traces.pictures.dot import render_dot
 from dscheck.checker.traces.pictures.mermaid import render_mermaid
 from dscheck.checker.traces.pictures.page import render_evidence
 from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.checker.traces.trace import Trace
-from dscheck.common.lazy import load_module
 from dscheck.services import Deadlock, Etcd, Informer, Log, MariaDB, Postgres, Queue, Store
 from dscheck.services.display.sql_locks import describe_wait, format_key
 from dscheck.services.sql_engine import Blocked, Connection
@@ -299,11 +299,10 @@ def test_store_and_informer():
 def test_each_action_of_a_service_has_its_requirement_in_words():
     for cls in vars(services).values():
         if isinstance(cls, type) and issubclass(cls, Node):
-            module, _, name = cls._dscheck_presentation.partition(":")
             methods = inspect.getmembers(cls, inspect.isfunction)
             actions = {name for name, method in methods if "@action" in inspect.getsource(method)[:20]}
             assert actions
-            assert actions <= getattr(load_module(module), name).requirements.keys(), cls
+            assert actions <= load_presentation(cls).requirements.keys(), cls
 
 
 @pytest.mark.exhaustive
@@ -368,7 +367,7 @@ def test_wait_names_the_lock_that_the_engine_has_requested(product):
             (sql_programs.ONE_TABLE, sql_programs.generate_contended_program(product, seed)),
             sql_programs.generate_family_program(product, seed),
         ):
-            engine = engine_class(schema.list_tables(), ())
+            engine = engine_class(schema.create_storage())
             pending = {Connection(Caller(None), n): list(one.operations) for n, one in enumerate(program)}
             while ready := [one for one in pending if pending[one] and not _is_waiting(engine, one)]:
                 connection = random.choice(ready)
@@ -376,9 +375,13 @@ def test_wait_names_the_lock_that_the_engine_has_requested(product):
                 statement = pending[connection].pop(0).call(sql_programs._Builder())
                 settings = {"isolation": client.isolation, "is_autocommit": client.is_autocommit}
                 engine.execute(replace(statement, connection=connection, **settings))
+                engine.store()
+                engine = engine_class(engine.storage)
                 for session in (one for one in engine.sessions if one.waits_for):
                     text = describe_wait(engine, session, dict.fromkeys(pending, "it"))
-                    is_named = any(key in text for key in engine.wanted[session.connection])
+                    # Later, the holder may take another lock that the statement needs, and that may be named.
+                    wanted = engine.wanted.pop(session.connection, ["the lock on", "a gap lock"])
+                    is_named = any(key in text for key in wanted)
                     assert is_named, (text, sql_programs.describe(product, program))
                     waits += 1
     assert waits > 200

@@ -40,6 +40,7 @@ When a method runs:
     sequences.py, items.py, item_buffer.py
                                        the proxy of a list, its value, and its pending changes
     shapes.py, parts.py                split nested values into parts, and give a run proxies for them
+    presentation.py                    the hook by which a service presents its state in traces
     printing.py                        captures what a method prints
     copies.py                          `copy` and `deepcopy` of nodes
     conditions.py                      rejects guards and results that are true by mistake

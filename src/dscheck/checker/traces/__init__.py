@@ -5,7 +5,7 @@
     hidden_changes.py      finds the changes that a `repr` omits
     from_engine.py         decodes a path into a `Trace`
     process_steps.py       adds what a step of a process did, which execution.py finds
-    presentation.py        shows a service as its user knows it
+    listings.py            adds the state of services, as their users know it
     slicing.py             marks the steps that do not matter
     ordering.py            groups the steps by node
     evidence.py            builds the `Finding`

@@ -27,7 +27,7 @@ from dscheck.checker.traces.itf_values import (
     encode_variables,
     name_arguments,
 )
-from dscheck.checker.traces.presentation import diff_listings, list_private_variables, read_listings
+from dscheck.checker.traces.listings import diff_listings, list_private_variables, read_listings
 from dscheck.checker.traces.slicing import compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
 

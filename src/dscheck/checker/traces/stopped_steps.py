@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.presentation import is_service
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.faults import is_cut_off
@@ -23,8 +24,8 @@ from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.traces.explain import MAX_DEPTH, explain_empty_choice, explain_exception, explain_guard
 from dscheck.checker.traces.finding import DisabledStep, Location, Reason
+from dscheck.checker.traces.listings import explain_service_guard
 from dscheck.checker.traces.operands import UNEXPLAINED
-from dscheck.checker.traces.presentation import explain_service_guard, is_service
 from dscheck.common.user_frames import SERVICES, is_dscheck, last_user_frame
 
 if TYPE_CHECKING:

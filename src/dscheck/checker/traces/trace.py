@@ -49,7 +49,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class ListingChange:
-    """The change of one listing of a service in a step; see presentation.py."""
+    """The change of one listing of a service in a step; see listings.py."""
 
     name: str
     """``db1.rows('users')``."""

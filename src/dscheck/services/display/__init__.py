@@ -1,4 +1,4 @@
-"""How traces show the services. Only a trace imports these files; see checker/traces/presentation.py.
+"""How traces show the services. Only a trace imports these files; see checker/notation/presentation.py.
 
 sql.py         rows by table, open transactions, and what a commit has changed
 sql_locks.py   the locks that a transaction holds, and the one that it waits for

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, Self
 
+from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.presentation import Clients, Presentation
 from dscheck.services.log import Consumer, Log, Member, Record
 
 _OFFSETS: Final = "offsets"
@@ -25,7 +25,7 @@ class LogPresentation(Presentation):
         "reset_offset": "a consumer in poll that has no offset for a partition",
     }
 
-    def __init__(self, log: Log, clients: Clients) -> None:
+    def __init__(self, log: Log) -> None:
         self._log = log
         self._records = {
             f"records({partition})": list(map(_format_record, log.records(partition)))
@@ -37,7 +37,7 @@ class LogPresentation(Presentation):
                 f"{group!r} has committed offset {offset} of partition {partition}"
                 for group, partition, offset in log._committed
             ],
-            "consumers": [_describe_member(member, clients) for member in log._members],
+            "consumers": [_describe_member(log, member) for member in log._members],
         }
 
     def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
@@ -55,13 +55,13 @@ def _format_record(record: Record) -> str:
     return f"{format_value(record.value)}{key} at offset {record.offset}"
 
 
-def _describe_member(member: Member, clients: Clients) -> str:
+def _describe_member(log: Log, member: Member) -> str:
     consumer = member.consumer
 
     def has_handle(values: list[Any]) -> bool:
         return any(isinstance(value, Consumer) and value == consumer for value in values)
 
-    name = clients.find_process(consumer._caller.node, has_handle)
+    name = find_process(log, consumer._caller.node, has_handle)
     status = "has crashed" if member.has_crashed else _STATUSES.get(member.status)
     assigned = ", ".join(
         f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, NamedTuple, Self
 
+from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.presentation import Clients, Presentation
 from dscheck.services.queue import Delivery, Entry, Queue, Receipt
 
 _LISTINGS: Final = {"ready": "ready", "hidden": "in_flight", "dead": "dead_letters"}
@@ -31,10 +31,10 @@ class QueuePresentation(Presentation):
         "recover": "a crash",
     }
 
-    def __init__(self, queue: Queue, clients: Clients) -> None:
+    def __init__(self, queue: Queue) -> None:
         self._queue = queue
         self._messages = [
-            _Message(format_value(entry.body), _LISTINGS[entry.state], _find_status(queue, entry, clients))
+            _Message(format_value(entry.body), _LISTINGS[entry.state], _find_status(queue, entry))
             for entry in queue._entries
             if entry.state in _LISTINGS
         ]
@@ -54,7 +54,7 @@ class QueuePresentation(Presentation):
         yield from ((listing, f"{self._queue}: {body} is removed") for body, listing, _ in left)
 
 
-def _find_status(queue: Queue, entry: Entry, clients: Clients) -> str:
+def _find_status(queue: Queue, entry: Entry) -> str:
     if entry.state != "hidden":
         return "ready" if entry.state == "ready" else "a dead letter"
     if not queue._is_held(entry):
@@ -65,4 +65,4 @@ def _find_status(queue: Queue, entry: Entry, clients: Clients) -> str:
         handles = (value._receipt if isinstance(value, Delivery) else value for value in values)
         return any(isinstance(handle, Receipt) and handle == receipt for handle in handles)
 
-    return f"in flight at {clients.find_process(receipt.consumer.node, has_handle) or receipt}"
+    return f"in flight at {find_process(queue, receipt.consumer.node, has_handle) or receipt}"

@@ -15,11 +15,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, Self
 
+from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.presentation import Clients, Presentation
 from dscheck.services.display.sql_locks import describe_locks, describe_wait, format_key
 from dscheck.services.sql import Sql, Transaction
-from dscheck.services.sql_engine import Connection, Key, Row, format_connection, list_rows
+from dscheck.services.sql_engine import Connection, Key, Row, Versions, format_connection, list_rows
 
 _TRANSACTIONS: Final = "transactions"
 
@@ -32,16 +32,20 @@ class SqlPresentation(Presentation):
         "expire_idle_transaction": "idle_transactions_expire = True, and an idle transaction",
     }
 
-    def __init__(self, db: Sql, clients: Clients) -> None:
-        self._db, self._engine = db, db._load()
-        sessions = self._engine.sessions
-        self._names = {one.connection: _name_client(db, one.connection, clients) for one in sessions}
+    def __init__(self, db: Sql) -> None:
+        self._db, engine = db, db._load()
+        self._sessions = {session.connection: session for session in engine.sessions}
+        self._committed: Versions = {}
+        for table in engine.tables:
+            self._committed |= engine.read_committed(table)
+        sessions = self._sessions.values()
+        self._names = {one.connection: _name_client(db, one.connection) for one in sessions}
         self._waits = {
-            one.connection: describe_wait(self._engine, one, self._names) for one in sessions if one.waits_for
+            one.connection: describe_wait(engine, one, self._names) for one in sessions if one.waits_for
         }
         self.listings = {
-            _name_table(table): list(map(_format_row, list_rows(self._engine.committed, table)))
-            for table in self._engine.tables
+            _name_table(table): list(map(_format_row, list_rows(self._committed, table)))
+            for table in engine.tables
         }
         self.listings[_TRANSACTIONS] = [
             f"{self._names[one.connection]} {text}" for one in sessions for text in self._describe(one)
@@ -66,17 +70,17 @@ class SqlPresentation(Presentation):
             yield self._waits[connection]
 
     def _list_uncommitted(self, session: Any) -> list[str]:
-        writes, committed = session.writes | session.new_writes, self._engine.committed
+        writes, committed = session.writes | session.new_writes, self._committed
         changed = sorted(key for key, row in writes.items() if row != committed.get(key))
         return [_describe_write(key, committed.get(key), writes[key]) for key in changed]
 
     def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
-        old, new = earlier._engine.committed, self._engine.committed
+        old, new = earlier._committed, self._committed
         for key in sorted(old | new):
             if old.get(key) != new.get(key):
                 change = _describe_write(key, old.get(key), new.get(key))
                 yield _name_table(key.table), f"{self._db} commits {change}"
-        for session in earlier._engine.sessions:
+        for session in earlier._sessions.values():
             changes = earlier._list_uncommitted(session)
             if changes and self._has_rolled_back(earlier, session):
                 name = earlier._names[session.connection]
@@ -90,16 +94,16 @@ class SqlPresentation(Presentation):
 
     def _has_rolled_back(self, earlier: Self, session: Any) -> bool:
         """Return False if in doubt: a waiter may have overwritten what the session has committed."""
-        later = self._engine.find_session(session.connection)
+        later = self._sessions.get(session.connection)
         if later is not None and (later.writes or later.statement):
             return False
-        for other in earlier._engine.list_others(session):
+        for other in earlier._sessions.values():
             may_commit = other.statement and (
                 other.statement.is_autocommit or other.statement.verb == "COMMIT"
             )
-            if may_commit and self._engine.find_session(other.connection) is None:
+            if may_commit and other is not session and other.connection not in self._sessions:
                 return False
-        old, new = earlier._engine.committed, self._engine.committed
+        old, new = earlier._committed, self._committed
         return all(old.get(key) == new.get(key) for key in session.writes | session.new_writes)
 
 
@@ -107,7 +111,7 @@ def _name_table(table: str) -> str:
     return f"rows({table!r})"
 
 
-def _name_client(db: Sql, connection: Connection, clients: Clients) -> str:
+def _name_client(db: Sql, connection: Connection) -> str:
     def has_handle(values: list[Any]) -> bool:
         connections = (value for value in values if isinstance(value, Connection))
         if any(value is db for value in values) and connection in connections:  # a statement is running
@@ -116,7 +120,7 @@ def _name_client(db: Sql, connection: Connection, clients: Clients) -> str:
         return any(one._connection == connection and one._state in ("idle", "busy") for one in transactions)
 
     node = connection.client.node if connection.client else None
-    return clients.find_process(node, has_handle) or format_connection(connection)
+    return find_process(db, node, has_handle) or format_connection(connection)
 
 
 def _format_row(row: Row) -> str:

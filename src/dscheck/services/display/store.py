@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+from dscheck.checker.notation.presentation import Presentation
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.traces.presentation import Clients, Presentation
 from dscheck.services.redis import Redis
 from dscheck.services.store import Informer, Snapshot, Store
 
@@ -21,7 +21,7 @@ class StorePresentation(Presentation):
         "recover": "a crash",
     }
 
-    def __init__(self, store: Store, _clients: Clients) -> None:
+    def __init__(self, store: Store) -> None:
         self.listings = {}
         if store.versions != "s3":  # there, the version is the content
             self.listings["version"] = [f"{key!r} has {store.version(key)}" for key in sorted(store.data)]
@@ -39,7 +39,7 @@ class InformerPresentation(Presentation):
         "relist": "a pending event, and a store that is up",
     }
 
-    def __init__(self, informer: Informer, _clients: Clients) -> None:
+    def __init__(self, informer: Informer) -> None:
         self.listings = {
             "cache": [_format_entry(key, value) for key, value in informer.cache.items()],
             "pending_events": [_format_entry(event.key, event.value) for event in informer._pending],

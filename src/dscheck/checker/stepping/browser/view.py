@@ -17,9 +17,9 @@ from dscheck.checker.stepping.browser.listing import list_process_code
 from dscheck.checker.stepping.moves import MAX_OUTCOMES
 from dscheck.checker.stepping.statuses import describe_moment
 from dscheck.checker.traces.from_engine import format_variables
+from dscheck.checker.traces.listings import read_listings
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.page import build_tables
-from dscheck.checker.traces.presentation import read_listings
 from dscheck.checker.traces.terminal import format_finding, format_step, list_facts
 from dscheck.checker.traces.trace import format_shown
 from dscheck.common.formatting import join_first

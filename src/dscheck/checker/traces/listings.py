@@ -1,23 +1,12 @@
-"""Shows a service as its user knows it, in place of its private variables.
-
-A class of `dscheck.services` names its `Presentation` in a string, so that a search neither imports nor
-analyses that code:
-
-    class Queue(Node):
-        _dscheck_presentation = "dscheck.services.display.queue:QueuePresentation"
-
-A presentation gives the state of its node as *listings*, such as the rows of a table, and describes how a
-step has changed them.
-"""
+"""Reads the listings of services, and their changes in a step; see notation/presentation.py."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.presentation import Presentation, is_service, load_presentation
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.variables import variables_of
@@ -25,64 +14,12 @@ from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.traces.finding import Reason
 from dscheck.checker.traces.operands import UNEXPLAINED
 from dscheck.checker.traces.trace import ListingChange, format_shown
-from dscheck.common.lazy import load_module
 from dscheck.common.text import escape_unprintable
 from dscheck.common.user_frames import SERVICES
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.run import Place
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
-
-_HOOK: Final = "_dscheck_presentation"
-
-
-class Clients:
-    """The processes in one state, for the names of a service's clients."""
-
-    def __init__(self, system: System, state: State) -> None:
-        self._model, self._view = system.model, system.view(state)
-        self._places = system.model.layout.processes.places
-
-    def find_process(self, node: Node | None, has_handle: Callable[[list[Any]], bool]) -> str | None:
-        """Return the label of the process that has a handle, such as a transaction, in one of its calls.
-
-        `has_handle` gets the locals of each call. The result is None if the node has only one process, since
-        its name then says as much, or unless exactly one process has the handle.
-        """
-        places = [place for place in self._places if place.owner is (node or self._model)]
-        if node is not None and len(places) == 1:
-            return None
-        labels = [str(place) for place in places if any(map(has_handle, self._list_locals(place)))]
-        return labels[0] if len(labels) == 1 else None
-
-    def _list_locals(self, place: Place) -> Iterator[list[Any]]:
-        """A list, such as a batch, stands for its items."""
-        for stack in unpack(self._view.value(place)).list_stacks():
-            for call in stack.calls:
-                yield [item for one in call.frame[1:] for item in (one if type(one) is list else [one])]
-
-
-class Presentation(ABC):
-    """One service in one state. Only the constructor may read the node's variables."""
-
-    listings: dict[str, list[str]]
-    """The lines of each listing, by its name without that of the node."""
-    awaited: ClassVar[str] = "a reply from {node}"
-    """What a client needs whose call is blocked."""
-    requirements: ClassVar[Mapping[str, str]] = {}
-    """What each action of the service needs, in words, since its guards read private variables."""
-
-    @abstractmethod
-    def __init__(self, node: Any, clients: Clients) -> None: ...
-
-    def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
-        """Yield sentences on the step from the earlier state, each after the name of its listing."""
-        return iter(())
-
-    def explain_wait(self) -> Mapping[str, list[str]]:
-        """Return the parts of listings that show why a client gets no reply."""
-        return self.listings
 
 
 class _Unreadable(Presentation):
@@ -90,10 +27,6 @@ class _Unreadable(Presentation):
 
     def __init__(self, error: BaseException) -> None:
         self.listings = {"(state)": [f"cannot be shown: {error!r}"]}
-
-
-def is_service(value: object) -> bool:
-    return isinstance(value, Node) and hasattr(type(value), _HOOK)
 
 
 def _list_services(system: System) -> list[Node]:
@@ -152,12 +85,10 @@ def explain_service_guard(system: System, state: State, node: Node, action: str 
 
 
 def _present(system: System, state: State, node: Node) -> Presentation:
-    module, _, name = getattr(type(node), _HOOK).partition(":")
-    cls: type[Presentation] = getattr(load_module(module), name)
     run = TrackedRun(system.encoding, observe_state(state))
     try:
         with capturing_prints(), system.model.layout.lock, running(run):
-            return cls(node, Clients(system, state))
+            return load_presentation(type(node))(node)
     except UNEXPLAINED as error:
         return _Unreadable(error)
 
