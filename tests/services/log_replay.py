@@ -64,7 +64,7 @@ def list_impossible(log_class: type[Log], histories: Sequence[History]) -> list[
                 if event.call == "subscribe":
                     consumer = self.log.subscribe("g", **dict(event.argument))
                 elif event.call == "delay commit":
-                    late = self.log._issue_ticket(consumer), event.argument
+                    late = self.log._issue_ticket(consumer._id), event.argument
                 else:
                     yield from self.perform(c, event, consumer, late)
                 self.turn += 1
@@ -98,7 +98,7 @@ def list_impossible(log_class: type[Log], histories: Sequence[History]) -> list[
                     yield from consumer.close()
                 case "expel":
                     require(self.log._timeouts_so_far == count("expel", so_far))
-                    require(self.log._get(consumer).status == "expelled")
+                    require(self.log._get(consumer._id).status == "expelled")
                 case "crash":
                     require(caller().crashes == so_far.count(event))
 

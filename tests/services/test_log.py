@@ -44,10 +44,7 @@ def list_ends(script, *arguments, **options):
     graph = explore_script(script, *arguments, **options).to_networkx()
     assert not graph.graph.get("incomplete")
     ends = (graph.nodes[node]["variables"] for node in graph if not graph.out_degree(node))
-    return {
-        (literal_eval(end["w1.result"]), *(offset for _, _, offset in literal_eval(end["log1._committed"])))
-        for end in ends
-    }
+    return {(literal_eval(end["w1.result"]), *literal_eval(end["log1._committed"]).values()) for end in ends}
 
 
 async def read(consumer, *arguments, **options):

@@ -361,7 +361,7 @@ class AcceptsZombies(Log):
 class FencesBeforeTheRebalance(Log):
     def _commit(self, ticket, offsets):
         if self._get(ticket.consumer).must_rejoin:
-            self._update(ticket.consumer, tickets=())
+            self._revoke_tickets(ticket.consumer)
         super()._commit(ticket, offsets)
 
 
@@ -371,10 +371,9 @@ class NeverMovesBack(Log):
 
 
 class KeepsGenerations(Log):
-    def _update(self, consumer, **changes):
-        if changes.get("status") == "active":
-            del changes["tickets"]
-        super()._update(consumer, **changes)
+    def _revoke_tickets(self, consumer):
+        if consumer not in self._members or not self._is_active(consumer):
+            super()._revoke_tickets(consumer)
 
 
 @pytest.fixture(scope="module")

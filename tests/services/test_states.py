@@ -4,8 +4,9 @@ from contextlib import suppress
 
 import pytest
 
-from dscheck import Model, Node, Verdict, always, budget, explore, param, process, services, var
+from dscheck import Model, Node, Verdict, always, budget, explore, param, process, var
 from dscheck.checker.notation.precision import Precision, with_precision
+from dscheck.services import SQS, Beanstalkd, CommitFailed, Kafka, Log, Queue, RabbitMQ, SQSFifo
 
 pytestmark = pytest.mark.slow
 
@@ -14,14 +15,17 @@ class Worker(Node): ...
 
 
 class Design(Model):
-    service: str = param("Queue")
     size: int = param(2)
     crashes: int = budget("crash", 0)
     losses: int = budget("lose", 0)
 
     def make_service(self):
         self.make(Worker, self.size, "w")
-        return self.make(getattr(services, self.service), 1, "s")[0]
+        return self.make(self.service, 1, "s")[0]
+
+    @classmethod
+    def on(cls, service, **parameters):
+        return type(cls.__name__, (cls,), {"service": service})(**parameters)
 
 
 class Jobs(Design):
@@ -47,6 +51,29 @@ class Jobs(Design):
         return self.is_done or bool(self.queue.messages)
 
 
+class Stream(Design):
+    partitions: int = param(1)
+    is_done: bool = var(False)
+
+    def setup(self):
+        self.log = self.make_service()
+        self.log.partitions = self.partitions
+        self.log.append("record", key="k")
+
+    @process
+    async def work(self, w: Worker):
+        consumer = self.log.subscribe("g")
+        while True:
+            await consumer.poll()
+            self.is_done = True
+            with suppress(TimeoutError, CommitFailed):
+                await consumer.commit()
+
+    @always
+    def keeps_the_record(self):
+        return self.is_done or self.log.lag("g") == 1 or self.service is Kafka
+
+
 def count(model, **options):
     result = explore(model, audit="none", auto_walks=False, **options)
     assert result.verdict is Verdict.HOLDS
@@ -54,23 +81,28 @@ def count(model, **options):
 
 
 RELEASED_COUNTS = [
-    (Jobs, {"service": "Queue", "losses": 1}, (598, 1385)),
-    (Jobs, {"service": "RabbitMQ", "crashes": 1}, (2585, 5684)),
-    (Jobs, {"service": "Beanstalkd", "crashes": 1}, (2530, 6099)),
-    (Jobs, {"service": "SQS", "size": 3}, (6455, 19640)),
-    (Jobs, {"service": "SQSFifo", "losses": 1}, (1987, 4692)),
+    (Jobs, Queue, {"losses": 1}, (598, 1385)),
+    (Jobs, RabbitMQ, {"crashes": 1}, (2585, 5684)),
+    (Jobs, Beanstalkd, {"crashes": 1}, (2530, 6099)),
+    (Jobs, SQS, {"size": 3}, (6455, 19640)),
+    (Jobs, SQSFifo, {"losses": 1}, (1987, 4692)),
+    (Stream, Log, {"losses": 1}, (704, 1778)),
+    (Stream, Log, {"size": 3, "partitions": 2}, (4264, 24438)),
+    (Stream, Kafka, {"crashes": 1}, (612, 1972)),
 ]
 
 
-@pytest.mark.parametrize(("design", "parameters", "counts"), RELEASED_COUNTS)
-def test_equal_workers_are_symmetric_and_have_the_released_counts(design, parameters, counts):
-    assert count(design(**parameters), symmetry="on") == counts
+@pytest.mark.parametrize(("design", "service", "parameters", "counts"), RELEASED_COUNTS)
+def test_equal_workers_are_symmetric_and_have_the_released_counts(design, service, parameters, counts):
+    assert count(design.on(service, **parameters), symmetry="on") == counts
 
 
 @pytest.mark.parametrize("recorded", ["keeps_all_orders", "keeps_sharing"])
-@pytest.mark.parametrize(("design", "counts"), [(Jobs, (171, 353))])
-def test_a_higher_precision_has_the_released_counts(design, counts, recorded):
-    assert count(with_precision(design(), Precision(**{recorded: True}))) == counts
+@pytest.mark.parametrize(
+    ("design", "service", "counts"), [(Jobs, Queue, (171, 353)), (Stream, Log, (146, 320))]
+)
+def test_a_higher_precision_has_the_released_counts(design, service, counts, recorded):
+    assert count(with_precision(design.on(service), Precision(**{recorded: True}))) == counts
 
 
 def count_runs(monkeypatch, cls, name, model):
@@ -105,5 +137,10 @@ class Draining(Jobs):
 
 
 def test_the_step_after_an_ack_reads_no_other_message(monkeypatch):
-    few, many = (count_runs(monkeypatch, services.Queue, "_close", Draining(jobs=n)) for n in (2, 4))
+    few, many = (count_runs(monkeypatch, Queue, "_close", Draining.on(Queue, jobs=n)) for n in (2, 4))
+    assert 0 < few == many
+
+
+def test_the_steps_around_a_commit_read_no_other_consumer(monkeypatch):
+    few, many = (count_runs(monkeypatch, Log, "_free_ticket", Stream.on(Log, size=n)) / n for n in (2, 3))
     assert 0 < few == many

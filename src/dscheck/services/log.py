@@ -5,14 +5,17 @@ requests until they succeed, so here it is no remote call, and never times out.
 
 Kafka refuses a commit of an old generation. A counter of generations would grow forever, so here each commit
 in flight has a *ticket*, which is revoked when its generation ends.
+
+What changes at different times is in different dicts, each keyed by the consumer. So a consumer's step reads
+only its own entries, and a step of the log only the kinds that it needs.
 """
 
 from __future__ import annotations
 
 from asyncio import CancelledError
 from collections.abc import Mapping
-from dataclasses import dataclass
-from itertools import groupby, permutations, product
+from dataclasses import dataclass, replace
+from itertools import permutations, product
 from typing import Any, Literal, NamedTuple, TypeVar
 
 from dscheck import (
@@ -31,8 +34,11 @@ from dscheck import (
     var,
 )
 from dscheck.checker.notation.processes.cancellation import is_in_cancelled_request
+from dscheck.checker.notation.variables import unordered
 
 T = TypeVar("T")
+Offsets = tuple[tuple[int, int], ...]
+"""Pairs of a partition and an offset."""
 
 
 class CommitFailed(Exception):  # noqa: N818 - the name in Kafka
@@ -53,6 +59,19 @@ class Record:
 
 
 @dataclass(frozen=True)
+class MemberId:
+    """Identifies a consumer in the log's variables."""
+
+    group: str
+    caller: Caller
+    number: int
+
+    def __repr__(self) -> str:
+        name = str(self.caller.node or "consumer")
+        return f"{name}#{self.number + 1}" if self.number else name
+
+
+@dataclass(frozen=True)
 class Consumer:
     """A consumer of a group, from `Log.subscribe`."""
 
@@ -64,7 +83,7 @@ class Consumer:
     @property
     def assignment(self) -> list[int]:
         """The partitions that it believes to own. They change only during `poll`."""
-        return [partition for partition, _ in self._log._get(self).positions]
+        return [partition for partition, _ in self._log._get_positions(self._id)]
 
     @must_await
     def poll(self, max_records: int | None = None, *, wait: bool = True) -> Steps[list[Record]]:
@@ -75,29 +94,26 @@ class Consumer:
         if max_records is not None and max_records < 1:
             raise ModelError(f"poll: max_records is {max_records}; pass at least 1, or None for no limit")
         log = self._log
-        log._update(self, is_polling=True)
+        log._set_polling(self._id, True)
         try:
             yield
         except CancelledError:
-            log._update(self, is_polling=False)
+            log._set_polling(self._id, False)
             raise
         # An earlier fetch could return the same batch, so the fetch needs no step of its own.
-        records = log._fetch(self, max_records, wait)
-        if log._get(self).auto_commit == "background":
+        records = log._fetch(self._id, max_records, wait)
+        if log._get(self._id).auto_commit == "background":
             yield  # the positions may be committed before the batch is processed
         return list(records)
 
     def seek(self, partition: int, offset: int) -> None:
         """Set the position in an assigned partition, until the next rebalance. It needs no `await`."""
-        positions = self._log._get(self).positions
         if partition not in self.assignment:
             raise ModelError(
                 f"seek: {self} does not own partition {partition!r}; test its `assignment` first"
             )
-        self._log._check_offset(partition, offset)
-        self._log._update(
-            self, positions=tuple((p, offset if p == partition else old) for p, old in positions)
-        )
+        self._log._check_offset(self._id, partition, offset)
+        self._log._move(self._id, {partition: offset})
 
     @must_await
     def commit(self, offsets: Mapping[int, int] | None = None) -> Steps[None]:
@@ -106,18 +122,21 @@ class Consumer:
         Raises:
             CommitFailed: The consumer is not in the group.
         """
-        log, member = self._log, self._log._get(self)
-        pairs = member.known_positions if offsets is None else tuple((p, offsets[p]) for p in sorted(offsets))
+        log = self._log
+        if offsets is None:
+            pairs = log._get_known_positions(self._id)
+        else:
+            pairs = tuple((partition, offsets[partition]) for partition in sorted(offsets))
         for partition, offset in pairs:
-            log._check_offset(partition, offset)
-        if not pairs and member.status == "new":
+            log._check_offset(self._id, partition, offset)
+        if not pairs and log._get(self._id).status == "new":
             return
-        ticket = log._issue_ticket(self)
+        ticket = log._issue_ticket(self._id)
         try:
             yield from log._commit(ticket, pairs)
         except CommitFailed:
             log._free_ticket(ticket)
-            log._update(self, status="fenced")
+            log._update(self._id, status="fenced")
             raise
         except CancelledError:
             log._free_ticket(ticket)
@@ -129,22 +148,21 @@ class Consumer:
         """Leave the group. With `auto_commit`, commit the positions first."""
         yield
         require(self._log.up)
-        self._log._leave(self)
+        self._log._leave(self._id)
         print(f"{self} leaves the group")
         yield
 
     @property
-    def _sort_key(self) -> tuple[str, str, int, int]:
-        return self.group, str(self._caller.node), self._caller.crashes, self._number
+    def _id(self) -> MemberId:
+        return MemberId(self.group, self._caller, self._number)
 
     def __repr__(self) -> str:
-        name = str(self._caller.node or "consumer")
-        return f"{name}#{self._number + 1}" if self._number else name
+        return repr(self._id)
 
 
 @dataclass(frozen=True)
 class Ticket:
-    consumer: Consumer
+    consumer: MemberId
     number: int
 
     def __repr__(self) -> str:
@@ -152,27 +170,14 @@ class Ticket:
 
 
 class Member(NamedTuple):
-    """The state of a consumer."""
+    """The settings of a consumer, and its standing in its group."""
 
-    consumer: Consumer
     auto_commit: bool | Literal["background"]
     auto_offset_reset: Literal["earliest", "latest"]
     status: Literal["new", "active", "expelled", "fenced"] = "new"
     """Only an active one is in the group. An expelled one is fenced once a commit has failed."""
     must_rejoin: bool = False
     """Whether another member has left, or was expelled."""
-    is_polling: bool = False
-    positions: tuple[tuple[int, int | None], ...] = ()
-    """For each assigned partition, the next offset, or None until it has looked up the latest."""
-    tickets: tuple[Ticket, ...] = ()
-
-    @property
-    def known_positions(self) -> tuple[tuple[int, int], ...]:
-        return tuple((partition, offset) for partition, offset in self.positions if offset is not None)
-
-    @property
-    def has_crashed(self) -> bool:
-        return self.consumer._caller.has_crashed
 
 
 class Log(Node):
@@ -214,24 +219,29 @@ class Log(Node):
     partitions: int = 1
     timeouts: int = 1
 
-    # These tuples are sorted, so that equal states are one. A dict would need an audit of its order.
-    _records: tuple[Record, ...] = var(())
-    _committed: tuple[tuple[str, int, int], ...] = var(())
-    """The group, the partition and the offset."""
-    _members: tuple[Member, ...] = var(())
-    _tickets: tuple[Ticket, ...] = var(())
-    """All that are in use. The valid ones are also in their `Member`."""
+    _records: dict[int, tuple[Record, ...]] = unordered(var({}))
+    """By partition."""
+    _committed: dict[tuple[str, int], int] = unordered(var({}))
+    """The offsets, by group and partition."""
+    _members: dict[MemberId, Member] = unordered(var({}))
+    _polling: dict[MemberId, None] = unordered(var({}))
+    """The consumers that wait in `poll`."""
+    _positions: dict[MemberId, tuple[tuple[int, int | None], ...]] = unordered(var({}))
+    """For each assigned partition, the next offset, or None until the consumer has looked it up."""
+    _tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
+    """All that are in use, also those of consumers that have left."""
+    _valid_tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
     _timeouts_so_far: int = var(0)
 
     def records(self, partition: int = 0) -> list[Record]:
         """Return the records of a partition, in the order of their offsets."""
         self._check_partition(partition)
-        return [record for record in self._records if record.partition == partition]
+        return list(self._records.get(partition, ()))
 
     def committed(self, group: str, partition: int = 0) -> int | None:
         """Return the offset at which the group would go on, or None if it has committed none."""
         self._check_partition(partition)
-        return next((at for name, p, at in self._committed if (name, p) == (group, partition)), None)
+        return self._committed.get((group, partition))
 
     def lag(self, group: str) -> int:
         """Return the number of records, in all partitions, that the group has not committed."""
@@ -243,10 +253,14 @@ class Log(Node):
         if key is not None and partition is not None:
             raise ModelError(f"{self}.append({value!r}): pass a key or a partition, but not both")
         if partition is None:
-            same_key = [record for record in self._records if key is not None and record.key == key]
-            partition = same_key[0].partition if same_key else _pick(list(range(self.partitions)))
-        record = Record(value, key, partition, len(self.records(partition)))
-        self._records = tuple(sorted((*self._records, record), key=lambda one: one.partition))
+            partitions = list(range(self.partitions))
+            same_key = [
+                p for p in partitions if key is not None and any(one.key == key for one in self.records(p))
+            ]
+            partition = _pick(same_key or partitions)
+        records = self.records(partition)
+        record = Record(value, key, partition, len(records))
+        self._records[partition] = (*records, record)
         return record
 
     def subscribe(
@@ -271,10 +285,10 @@ class Log(Node):
                 f'subscribe: auto_offset_reset is {auto_offset_reset!r}; write "earliest" or "latest"'
             )
         consumer = Consumer(self, group, caller(), 0)
-        while any(member.consumer == consumer for member in self._members):
-            consumer = Consumer(self, group, caller(), consumer._number + 1)
-        members = (*self._members, Member(consumer, auto_commit, auto_offset_reset))
-        self._members = tuple(sorted(members, key=lambda member: member.consumer._sort_key))
+        while consumer._id in self._members:
+            consumer = replace(consumer, _number=consumer._number + 1)
+        self._members[consumer._id] = Member(auto_commit, auto_offset_reset)
+        self._positions[consumer._id] = ()
         return consumer
 
     # -- the steps of the log
@@ -282,83 +296,97 @@ class Log(Node):
     @action
     def rebalance(self) -> None:
         """Start a group's next generation, with some of the consumers that want to join."""
-        group, joining = _pick(self._list_rebalances())
-        for member in self._list_members(group):
-            self._commit_automatically(member)
-        self._members = tuple(m for m in self._members if m.consumer.group != group or not m.has_crashed)
-        members = [m for m in self._list_members(group) if m.status == "active" or m.consumer in joining]
-        owners = _pick(list(product([member.consumer for member in members], repeat=self.partitions)))
-        for member in members:
-            owned = [partition for partition, owner in enumerate(owners) if owner == member.consumer]
-            positions = tuple((partition, self._find_start(member, partition)) for partition in owned)
-            self._update(member.consumer, status="active", must_rejoin=False, positions=positions, tickets=())
-            print(f"{member.consumer} of {group!r} gets the partitions and offsets {dict(positions)}")
+        groups = sorted({consumer.group for consumer in self._list_consumers()})
+        group, joining = _pick([(one, subset) for one in groups for subset in self._list_admissions(one)])
+        members = []
+        for consumer in self._list_consumers(group):
+            self._commit_automatically(consumer)
+            if consumer.caller.has_crashed:
+                self._remove(consumer)
+            elif consumer in joining or self._is_active(consumer):
+                members.append(consumer)
+        owners = _pick(list(product(members, repeat=self.partitions)))
+        for consumer in members:
+            self._update(consumer, status="active", must_rejoin=False)
+            self._revoke_tickets(consumer)
+            self._assign(consumer, [partition for partition, owner in enumerate(owners) if owner == consumer])
 
     @action(fair=False)
     def expel(self) -> None:
         """Remove a consumer from its group, although it still runs."""
         require(self._timeouts_so_far < self.timeouts)
-        consumer = _pick([m.consumer for m in self._members if m.status == "active" and not m.has_crashed])
+        consumer = _pick([one for one in self._list_running() if self._is_active(one)])
         self._timeouts_so_far += 1
-        self._update(consumer, status="expelled", must_rejoin=False, tickets=())
+        self._update(consumer, status="expelled", must_rejoin=False)
+        self._revoke_tickets(consumer)
         self._note_loss(consumer.group)
         print(f"{consumer} seems dead or too slow, and is expelled from {consumer.group!r}")
 
     @action
     def auto_commit(self) -> None:
         """Commit the positions of a consumer with `auto_commit`."""
-        consumer = _pick([member.consumer for member in self._members if self._is_commit_due(member)])
-        member = self._get(consumer)
-        self._commit_automatically(member)
-        print(f"{consumer} commits the offsets {dict(member.known_positions)}")
+        consumer = _pick([one for one in self._list_running() if self._is_commit_due(one)])
+        self._commit_automatically(consumer)
+        print(f"{consumer} commits the offsets {dict(self._get_known_positions(consumer))}")
 
     @action
     def reset_offset(self) -> None:
         """Move a consumer without a committed offset to the end of a partition."""
-        polling = [member for member in self._members if member.is_polling and not member.has_crashed]
-        consumer, partition = _pick([(m.consumer, p) for m in polling for p, at in m.positions if at is None])
-        consumer.seek(partition, len(self.records(partition)))
+        waiting = [one for one in self._list_running() if self._may_reset_offset(one)]
+        consumer, partition = _pick([(c, p) for c in waiting for p, at in self._positions[c] if at is None])
+        self._move(consumer, {partition: len(self.records(partition))})
         print(f"{consumer} starts at the end of partition {partition}")
 
-    def _list_rebalances(self) -> list[tuple[str, tuple[Consumer, ...]]]:
-        """Return each group that can rebalance, with each choice of consumers to admit."""
-        rebalances: list[tuple[str, tuple[Consumer, ...]]] = []
-        for group, of_group in groupby(self._members, lambda member: member.consumer.group):
-            members = list(of_group)
-            alive = [member for member in members if not member.has_crashed]
-            active = [member for member in alive if member.status == "active"]
-            if not all(member.is_polling for member in active):
-                continue
-            has_crash = any(member.status == "active" and member.has_crashed for member in members)
-            if any(has_crash or member.must_rejoin for member in active):
-                rebalances.append((group, ()))
-            subsets: list[tuple[Consumer, ...]] = [()]
-            for member in alive:
-                if member.is_polling and member.status != "active":
-                    subsets += [(*subset, member.consumer) for subset in subsets]
-            rebalances += [(group, subset) for subset in subsets[1:]]
-        return rebalances
+    def _list_admissions(self, group: str) -> list[tuple[MemberId, ...]]:
+        """Return each choice of consumers that a rebalance may admit now; none if it cannot happen."""
+        active: list[MemberId] = []
+        subsets: list[tuple[MemberId, ...]] = [()]
+        for consumer in self._list_running(group):
+            if consumer not in self._polling:
+                if self._is_active(consumer):
+                    return []
+            elif self._is_active(consumer):
+                active.append(consumer)
+            else:
+                subsets += [(*subset, consumer) for subset in subsets]
+        return subsets if any(self._has_lost_peer(consumer) for consumer in active) else subsets[1:]
 
-    def _find_start(self, member: Member, partition: int) -> int | None:
-        offset = self.committed(member.consumer.group, partition)
-        return 0 if offset is None and member.auto_offset_reset == "earliest" else offset
+    def _has_lost_peer(self, consumer: MemberId) -> bool:
+        """Return whether a member of the consumer's generation has left, crashed or been expelled."""
+        peers = self._list_consumers(consumer.group)
+        has_crash = any(peer.caller.has_crashed and self._is_active(peer) for peer in peers)
+        return has_crash or self._get(consumer).must_rejoin
 
-    def _is_commit_due(self, member: Member) -> bool:
-        if not member.auto_commit or member.status != "active" or member.has_crashed:
+    def _assign(self, consumer: MemberId, partitions: list[int]) -> None:
+        positions = tuple((partition, self._find_start(consumer, partition)) for partition in partitions)
+        self._positions[consumer] = positions
+        print(f"{consumer} of {consumer.group!r} gets the partitions and offsets {dict(positions)}")
+
+    def _find_start(self, consumer: MemberId, partition: int) -> int | None:
+        offset = self.committed(consumer.group, partition)
+        return 0 if offset is None and self._get(consumer).auto_offset_reset == "earliest" else offset
+
+    def _may_reset_offset(self, consumer: MemberId) -> bool:
+        return self._get(consumer).auto_offset_reset == "latest" and consumer in self._polling
+
+    def _is_commit_due(self, consumer: MemberId) -> bool:
+        member = self._get(consumer)
+        if not member.auto_commit or member.status != "active":
             return False
-        is_behind = any(self.committed(member.consumer.group, p) != at for p, at in member.known_positions)
-        return is_behind and (member.is_polling or member.auto_commit == "background")
+        if member.auto_commit != "background" and consumer not in self._polling:
+            return False
+        return any(self.committed(consumer.group, p) != at for p, at in self._get_known_positions(consumer))
 
-    def _commit_automatically(self, member: Member) -> None:
-        if member.auto_commit and member.status == "active" and not member.has_crashed:
-            self._store_offsets(member.consumer.group, member.known_positions)
+    def _commit_automatically(self, consumer: MemberId) -> None:
+        if self._get(consumer).auto_commit and self._is_active(consumer) and not consumer.caller.has_crashed:
+            self._store_offsets(consumer.group, self._get_known_positions(consumer))
 
     # -- the requests of consumers
 
-    def _fetch(self, consumer: Consumer, max_records: int | None, wait: bool) -> tuple[Record, ...]:
+    def _fetch(self, consumer: MemberId, max_records: int | None, wait: bool) -> tuple[Record, ...]:
         """Choose a batch: some next records of some partitions, one partition after the other."""
-        member = _pick([member for member in self._members if member.consumer == consumer])
-        starts = member.known_positions if member.status != "fenced" else ()
+        require(consumer in self._members)
+        starts = self._get_known_positions(consumer) if self._get(consumer).status != "fenced" else ()
         unread = [tuple(self.records(partition)[offset:]) for partition, offset in starts]
         batches: list[tuple[Record, ...]] = [] if wait else [()]
         for counts in product(*[range(len(records) + 1) for records in unread]):
@@ -366,65 +394,107 @@ class Log(Node):
                 parts = [records[:count] for records, count in zip(unread, counts, strict=True) if count]
                 batches += [sum(order, ()) for order in permutations(parts)]
         batch = _pick(batches)
-        moved = {record.partition: record.offset + 1 for record in batch}
-        positions = tuple((partition, moved.get(partition, at)) for partition, at in member.positions)
-        self._update(consumer, is_polling=False, positions=positions)
+        self._move(consumer, {record.partition: record.offset + 1 for record in batch})
+        self._set_polling(consumer, False)
         print(f"{consumer} polls {list(batch)}")
         return batch
 
-    def _issue_ticket(self, consumer: Consumer) -> Ticket:
+    def _issue_ticket(self, consumer: MemberId) -> Ticket:
         """A commit shares the ticket of a cancelled one that may still arrive, if both are valid."""
-        member, ticket = self._get(consumer), Ticket(consumer, 0)
-        valid = member.tickets if member.status == "active" else ()
-        while ticket in self._tickets or (ticket not in valid and is_in_cancelled_request(self, ticket)):
+        is_active, ticket = self._is_active(consumer), Ticket(consumer, 0)
+        used = self._tickets.get(consumer, ())
+        valid = self._valid_tickets.get(consumer, ()) if is_active else ()
+        while ticket in used or (ticket not in valid and is_in_cancelled_request(self, ticket)):
             ticket = Ticket(consumer, ticket.number + 1)
-        self._tickets = tuple(sorted((*self._tickets, ticket), key=lambda one: one.consumer._sort_key))
-        others = tuple(other for other in member.tickets if other != ticket)
-        self._update(consumer, tickets=(*others, ticket) if member.status == "active" else others)
+        self._tickets[consumer] = (*used, ticket)
+        _discard(self._valid_tickets, ticket)
+        if is_active:
+            self._valid_tickets[consumer] = (*self._valid_tickets.get(consumer, ()), ticket)
         return ticket
 
     def _free_ticket(self, ticket: Ticket) -> None:
-        self._tickets = tuple(other for other in self._tickets if other != ticket)
-        for member in self._members:
-            if ticket in member.tickets and not is_in_cancelled_request(self, ticket):
-                self._update(member.consumer, tickets=tuple(t for t in member.tickets if t != ticket))
+        _discard(self._tickets, ticket)
+        if self._is_valid(ticket) and not is_in_cancelled_request(self, ticket):
+            _discard(self._valid_tickets, ticket)
+
+    def _revoke_tickets(self, consumer: MemberId) -> None:
+        self._valid_tickets.pop(consumer, None)
+
+    def _is_valid(self, ticket: Ticket) -> bool:
+        return ticket in self._valid_tickets.get(ticket.consumer, ())
 
     @remote
-    def _commit(self, ticket: Ticket, offsets: tuple[tuple[int, int], ...]) -> None:
-        consumer = ticket.consumer
-        if not any(ticket in member.tickets for member in self._members):
-            raise CommitFailed(f"{consumer} is not in the current generation of {consumer.group!r}")
-        self._store_offsets(consumer.group, offsets)
+    def _commit(self, ticket: Ticket, offsets: Offsets) -> None:
+        if not self._is_valid(ticket):
+            # A state holds the message, so a name in it would make equal consumers asymmetric.
+            raise CommitFailed("the consumer is not in the current generation of its group")
+        self._store_offsets(ticket.consumer.group, offsets)
 
-    def _store_offsets(self, group: str, offsets: tuple[tuple[int, int], ...]) -> None:
+    def _store_offsets(self, group: str, offsets: Offsets) -> None:
         for partition, offset in offsets:
-            others = [entry for entry in self._committed if entry[:2] != (group, partition)]
-            self._committed = tuple(sorted([*others, (group, partition, offset)]))
+            self._committed[group, partition] = offset
 
-    def _leave(self, consumer: Consumer) -> None:
-        member = self._get(consumer)
-        self._commit_automatically(member)
-        self._members = tuple(other for other in self._members if other.consumer != consumer)
-        if member.status == "active":
+    def _leave(self, consumer: MemberId) -> None:
+        was_active = self._is_active(consumer)
+        self._commit_automatically(consumer)
+        self._remove(consumer)
+        if was_active:
             self._note_loss(consumer.group)
 
     def _note_loss(self, group: str) -> None:
-        for member in self._list_members(group):
-            if member.status == "active":
-                self._update(member.consumer, must_rejoin=True)
+        for consumer in self._list_consumers(group):
+            if self._is_active(consumer):
+                self._update(consumer, must_rejoin=True)
 
-    def _list_members(self, group: str) -> list[Member]:
-        return [member for member in self._members if member.consumer.group == group]
+    # -- the entries of consumers
 
-    def _get(self, consumer: Consumer) -> Member:
-        for member in self._members:
-            if member.consumer == consumer:
-                return member
-        raise ModelError(f"the consumer {consumer} has closed or crashed; call {self}.subscribe(...) again")
+    def _list_consumers(self, group: str | None = None) -> list[MemberId]:
+        """The order only numbers the options of choices, for saved traces. No state depends on it."""
+        consumers = [consumer for consumer in self._members if group is None or consumer.group == group]
+        return sorted(
+            consumers, key=lambda one: (one.group, str(one.caller.node), one.caller.crashes, one.number)
+        )
 
-    def _update(self, consumer: Consumer, **changes: Any) -> None:
-        changed = self._get(consumer)._replace(**changes)
-        self._members = tuple(changed if member.consumer == consumer else member for member in self._members)
+    def _list_running(self, group: str | None = None) -> list[MemberId]:
+        return [consumer for consumer in self._list_consumers(group) if not consumer.caller.has_crashed]
+
+    def _check_consumer(self, consumer: MemberId) -> None:
+        if consumer not in self._members:
+            raise ModelError(
+                f"the consumer {consumer} has closed or crashed; call {self}.subscribe(...) again"
+            )
+
+    def _get(self, consumer: MemberId) -> Member:
+        self._check_consumer(consumer)
+        return self._members[consumer]
+
+    def _is_active(self, consumer: MemberId) -> bool:
+        return self._get(consumer).status == "active"
+
+    def _update(self, consumer: MemberId, **changes: Any) -> None:
+        self._members[consumer] = self._get(consumer)._replace(**changes)
+
+    def _remove(self, consumer: MemberId) -> None:
+        del self._members[consumer], self._positions[consumer]
+        self._polling.pop(consumer, None)
+        self._revoke_tickets(consumer)
+
+    def _set_polling(self, consumer: MemberId, is_polling: bool) -> None:
+        self._check_consumer(consumer)
+        if is_polling:
+            self._polling[consumer] = None
+        else:
+            self._polling.pop(consumer, None)
+
+    def _get_positions(self, consumer: MemberId) -> tuple[tuple[int, int | None], ...]:
+        self._check_consumer(consumer)
+        return self._positions[consumer]
+
+    def _get_known_positions(self, consumer: MemberId) -> Offsets:
+        return tuple((partition, at) for partition, at in self._get_positions(consumer) if at is not None)
+
+    def _move(self, consumer: MemberId, offsets: Mapping[int, int | None]) -> None:
+        self._positions[consumer] = tuple((p, offsets.get(p, at)) for p, at in self._positions[consumer])
 
     def _check_partition(self, partition: int) -> None:
         if partition not in range(self.partitions):
@@ -433,7 +503,10 @@ class Log(Node):
                 f"{self.partitions}"
             )
 
-    def _check_offset(self, partition: int, offset: int) -> None:
+    def _check_offset(self, consumer: MemberId, partition: int, offset: int) -> None:
+        """An offset up to the consumer's position exists, so the usual commit reads no records."""
+        if any(p == partition and offset in range(at + 1) for p, at in self._get_known_positions(consumer)):
+            return
         end = len(self.records(partition))
         if offset not in range(end + 1):
             raise ModelError(
@@ -477,6 +550,13 @@ class Log(Node):
     @simplification()
     def _rebalances_eagerly(self) -> None:
         """A group may have static members, rebalance listeners and incremental rebalancing."""
+
+
+def _discard(tickets: dict[MemberId, tuple[Ticket, ...]], ticket: Ticket) -> None:
+    """A consumer without tickets has no entry, so that equal states are one."""
+    others = tuple(other for other in tickets.pop(ticket.consumer, ()) if other != ticket)
+    if others:
+        tickets[ticket.consumer] = others
 
 
 def _pick(options: list[T]) -> T:
