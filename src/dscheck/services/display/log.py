@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
-from dscheck.services.log import Consumer, Log, Member, Record
+from dscheck.services.log import Consumer, Log, MemberId, Record
 
 _OFFSETS: Final = "offsets"
 _STATUSES: Final = {
@@ -35,9 +35,9 @@ class LogPresentation(Presentation):
             **self._records,
             _OFFSETS: [
                 f"{group!r} has committed offset {offset} of partition {partition}"
-                for group, partition, offset in log._committed
+                for (group, partition), offset in sorted(log._committed.items())
             ],
-            "consumers": [_describe_member(log, member) for member in log._members],
+            "consumers": [_describe_member(log, consumer) for consumer in log._list_consumers()],
         }
 
     def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
@@ -55,17 +55,15 @@ def _format_record(record: Record) -> str:
     return f"{format_value(record.value)}{key} at offset {record.offset}"
 
 
-def _describe_member(log: Log, member: Member) -> str:
-    consumer = member.consumer
-
+def _describe_member(log: Log, consumer: MemberId) -> str:
     def has_handle(values: list[Any]) -> bool:
-        return any(isinstance(value, Consumer) and value == consumer for value in values)
+        return any(isinstance(value, Consumer) and value._id == consumer for value in values)
 
-    name = find_process(log, consumer._caller.node, has_handle)
-    status = "has crashed" if member.has_crashed else _STATUSES.get(member.status)
+    name = find_process(log, consumer.caller.node, has_handle)
+    status = "has crashed" if consumer.caller.has_crashed else _STATUSES.get(log._get(consumer).status)
     assigned = ", ".join(
         f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"
-        for partition, offset in member.positions
+        for partition, offset in log._get_positions(consumer)
     )
     if status is None:
         text = f"reads {assigned or 'no partition'}"
