@@ -57,6 +57,26 @@ def test_runs_grow_with_the_members_and_not_their_subsets(size):
     assert count_runs(result, "are_known") == size + 1 + 1
 
 
+def test_an_action_of_a_node_is_narrowed_whatever_the_special_methods_of_the_model_do():
+    class Scheduler(Node):
+        queued: set = var(set())
+
+        def __call__(self, job):
+            self.queued.remove(job)
+
+        @action
+        def finish(self):
+            self(choose(self.queued))
+
+    class Scheduling(Model):
+        def setup(self):
+            [scheduler] = self.make(Scheduler, 1, "s")
+            scheduler.queued = set(range(6))
+
+    result = explore(Scheduling(), **TRACKED)
+    assert (result.states, result.transitions, count_runs(result, "finish")) == (64, 6 * 32, 6 + 1 + 6)
+
+
 def test_a_loop_over_a_bag_skips_the_keys_that_fail_its_test():
     class Bag(Model):
         counts: dict = var({})

@@ -41,10 +41,13 @@ class ActionNarrower:
     def try_narrowing(self, trees: Sequence[int], tried: int, state: State) -> bool:
         """Add the trees of an action to `narrowed`, if one of them then chooses a member in this state."""
         system, instance = self._system, self._system.instances[tried]
-        if Definition.find(instance.source) is None:
-            return False
         original = next(one for one in self._model.declared("action") if one.name == instance.name)
-        declared = replace(original, function=self._variants(instance.source))
+        is_of_node = bool(original.node_classes) and "processes" not in vars(instance.source)
+        if Definition.find(method := original.method if is_of_node else instance.source) is None:
+            return False
+        variant = self._variants(method)
+        function = (lambda _, *arguments: variant(*arguments)) if is_of_node else variant
+        declared = replace(original, function=function)
         for tree in trees:
             system.narrowed[tree] = action_step(self._model, declared, system.instances[tree].args).perform
         if self._chooses_member(tried, state):
@@ -86,7 +89,7 @@ class ActionNarrower:
         options = _list_options(definition)
 
         def convert(node: ast.AST) -> ast.AST:
-            if isinstance(node, ast.expr) and node in options and self._purity.is_pure_part(node, definition):
+            if isinstance(node, ast.expr) and node in options and self._may_narrow(node, definition):
                 return self._narrow_options(node, definition)
             if isinstance(node, _HANDLERS + _SCOPES):
                 return node
@@ -98,6 +101,10 @@ class ActionNarrower:
             )
 
         return map_children(definition.node, convert).body
+
+    def _may_narrow(self, options: ast.expr, definition: Definition) -> bool:
+        """An attribute is evaluated before its members are listed, so it need not be pure."""
+        return isinstance(options, ast.Attribute) or self._purity.is_pure_part(options, definition)
 
     def _may_choose(self, call: ast.Call) -> bool:
         match call.func:
