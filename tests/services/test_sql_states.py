@@ -6,6 +6,7 @@ import pytest
 
 from dscheck import Model, Node, Verdict, always, budget, explore, param, process, var
 from dscheck.checker.notation.precision import Precision, with_precision
+from dscheck.checker.search import attempts
 from dscheck.services import MariaDB, Postgres, SqlError
 
 
@@ -48,3 +49,16 @@ def count(model, **options):
 def test_the_order_of_connections_is_in_no_state(recorded):
     precision = Precision(**{recorded: True}) if recorded else Precision()
     assert count(with_precision(Deposits(losses=1), precision)) == (236, 496, 11)
+
+
+@pytest.mark.slow
+def test_the_first_error_of_a_call_does_not_restart_the_search(monkeypatch):
+    precisions = []
+
+    def restart(model, precision):
+        precisions.append(precision)
+        return with_precision(model, precision)
+
+    monkeypatch.setattr(attempts, "with_precision", restart)
+    count(Deposits(losses=1))
+    assert len(precisions) == 1, "only the first stored object needs another precision"

@@ -25,6 +25,7 @@ from dscheck._engine import Heap, InvalidValue, Sharing, encode_key, list_contai
 from dscheck.checker.notation import singletons
 from dscheck.checker.notation.adapters import is_compared_by_identity
 from dscheck.checker.notation.classes import describe_class, find_described, is_record
+from dscheck.checker.notation.code_index.libraries import may_become_own
 from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.singletons import Singleton, find_singleton
@@ -127,6 +128,8 @@ class SingletonWatch:
             for cls in self.classes
         ):
             modules = (base.__module__ for cls in self.classes for base in cls.__mro__)
+            if self._precision.modules:  # further ones matter only if their code becomes the model's
+                modules = (name for name in modules if may_become_own(name))
             needed = needed._replace(modules=frozenset(filter(sys.modules.__contains__, modules)))
         if self._precision.join(needed) != self._precision:
             names = ", ".join(sorted(cls.__name__ for cls in self.classes))

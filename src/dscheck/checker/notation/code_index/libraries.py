@@ -22,8 +22,7 @@ class Libraries:
     def __init__(self, model_modules: Collection[str], state_modules: Collection[str]) -> None:
         """The packages of the model, and of the objects in its state, are the user's even if installed."""
         self._model_packages = set(map(find_package, model_modules))
-        own = self._model_packages.union(map(find_package, state_modules))
-        self._own_packages = own - sys.stdlib_module_names - {"dscheck"}
+        self._own_packages = set(map(find_package, filter(may_become_own, (*model_modules, *state_modules))))
         model_folders = {os.path.dirname(_find_location(module)) for module in model_modules}
         self._installations = tuple(
             folder + os.sep
@@ -52,6 +51,11 @@ class Libraries:
 
     def _is_installed_file(self, file: str) -> bool:
         return bool(file) and (not is_user_code(file) or file.startswith(self._installations))
+
+
+def may_become_own(module: str) -> bool:
+    """Return whether the package of a module counts as the user's once the state has one of its objects."""
+    return (package := find_package(module)) != "dscheck" and package not in sys.stdlib_module_names
 
 
 def is_standard(module: object) -> bool:
