@@ -36,8 +36,10 @@ from dscheck import (
     explore,
     leads_to,
     param,
+    process,
     receive,
     refines,
+    remote,
     require,
     var,
 )
@@ -384,6 +386,55 @@ def test_a_method_with_few_footprints_returns_to_tracked_runs(monkeypatch: pytes
     with_return = count_direct_runs()
     monkeypatch.setattr(policy, "_FEW_FOOTPRINTS", 0)
     assert with_return < count_direct_runs()
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("small_allowance")
+def test_a_method_whose_variables_repeat_in_many_states_returns_to_tracked_runs() -> None:
+    class Dial(Model):
+        setting: int = var(0)
+        ticks: int = var(0)
+
+        def setup(self) -> None:
+            self.setting = choose(range(100))
+
+        @action
+        def tick(self) -> None:
+            require(self.ticks < 200)
+            self.ticks += 1
+
+        @always
+        def in_range(self) -> bool:
+            return self.setting < 100
+
+    result = explore(Dial(), compile="off", auto_walks=False)
+    [cost] = (cost for cost in result.profile if cost.name == "in_range")
+    assert cost.tracked_runs == 100
+    assert 0 < cost.direct_runs < result.states / 2
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("small_allowance")
+def test_a_process_with_remote_calls_runs_directly_only_on_request() -> None:
+    class Counter(Node):
+        count: int = var(0)
+
+        @remote
+        def add(self) -> int:
+            self.count += 1
+            return self.count
+
+    class Counting(Model):
+        def setup(self) -> None:
+            [self.counter] = self.make(Counter, 1, "counter")
+
+        @process
+        def run(self) -> Any:
+            while (yield from self.counter.add()) < 30:
+                pass
+
+    assert "run" not in list_direct(explore(Counting()))
+    assert "run" in list_direct(explore(Counting(), direct="on"))
 
 
 @pytest.mark.slow

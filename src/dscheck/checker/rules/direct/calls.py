@@ -22,18 +22,20 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.audits.surroundings import Surroundings
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.direct_run import DirectRun
+    from dscheck.checker.rules.direct.policy import Method, Policy
 
 _NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to", "view"))
 """The kinds of methods that do not return a bool."""
 
 
-def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall:
+def prepare_call(system: CompiledModel, policy: Policy, run: DirectRun, tree: int) -> DirectCall:
     instance = system.instances[tree]
     # If nodes can be down, `perform` has to test those among an action's arguments.
     if (instance.kind == "action" and not system.model.layout.up) or returns_bool(instance):
         function, arguments = instance.source, (system.model, *instance.args)
     else:
         function, arguments = instance.perform, (run,)
+    function = partial(_count_and_call, policy.method_of(tree), function)
     if (layout := system.model.layout).precision.modules or layout.precision.singletons:
         function = partial(_call_and_check, layout.singletons, function)
     if instance.kind in STEPS:
@@ -42,6 +44,11 @@ def prepare_call(system: CompiledModel, run: DirectRun, tree: int) -> DirectCall
         return wrap_step(system.model, partial(function, *arguments)), (), True, None, True
     if_true = system.encode_result(instance, 1) if returns_bool(instance) else None
     return function, arguments, False, if_true, instance.conjunct is None
+
+
+def _count_and_call(method: Method, function: Callable[..., Any], *arguments: Any) -> Any:
+    method.python_calls += 1
+    return function(*arguments)
 
 
 def _call_and_check(singletons: SingletonWatch, function: Callable[..., Any], *arguments: Any) -> Any:

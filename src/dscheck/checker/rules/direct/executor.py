@@ -64,7 +64,7 @@ class Executor:
         """Each failed guard and `ModelError` of the current run, even if the method has caught it."""
         self._dispatcher = Dispatcher(run.cells.state, run, self._raised, Disabled)
         # The dispatcher's callbacks, besides `decline`. Methods that forward would cost a call in each run.
-        results, self.prepare = Results(system, policy, run), partial(prepare_call, system, run)
+        results, self.prepare = Results(system, policy, run), partial(prepare_call, system, policy, run)
         self.take_effects, self.finish_reading = results.take_effects, results.finish_reading
         self._error: BaseException | None = None
         """That of the last declined run."""

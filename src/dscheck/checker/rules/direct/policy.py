@@ -71,6 +71,11 @@ _DIRECT_RUNS_PER_UNIT: Final = 32
 """The allowance also grows by 1 with this many direct runs. So a few of the uncovered states get a tracked
 run, and those are most likely to have the footprints that are needed most often.
 """
+_UNITS_PER_REPEAT: Final = 2
+"""A *repeat* is a direct run that the engine answers from its memo, since an earlier state had the same
+values in all variables that the method read. A footprint would have served both, and a repeat still costs
+about one unit. So if repeats cost more than tracking the other runs would have, each earns this much.
+"""
 _SLOWDOWN: Final = 8
 """The allowance grows this much slower while more than half of the method's evaluations are direct."""
 _COMPILED_SPEEDUP: Final = 16
@@ -111,6 +116,8 @@ class Method:
     direct_runs: int = 0
     compiled_runs: int = 0
     """Those of the direct runs that CPython has not made."""
+    python_calls: int = 0
+    """How often the other direct runs have called the method. The rest of them were repeats."""
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
     last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
     _estimate: tuple[int, float] = (0, inf)
@@ -118,6 +125,11 @@ class Method:
     @property
     def is_compiled(self) -> bool:
         return 2 * self.compiled_runs > self.direct_runs
+
+    def count_costly_repeats(self) -> int:
+        """Return the number of its repeats; 0 unless tracked runs would have been cheaper."""
+        repeats = self.direct_runs - self.compiled_runs - self.python_calls
+        return repeats if repeats * self.tracked_runs > self.python_calls * self.tracked_cost else 0
 
     def forget_footprints(self) -> None:
         """Give it a new allowance, since its trees begin again."""
@@ -265,6 +277,8 @@ class Policy:
         if method.chooses_members:
             speedup = 1
         earned //= speedup**2 if self.is_for_walks else speedup
+        if not self.is_for_walks:
+            earned += _UNITS_PER_REPEAT * _round_down(method.count_costly_repeats())
         if self.is_for_walks and speedup > 1:
             earned = min(earned, _MAX_EARNED_IN_WALKS)
         if self.is_for_walks and not method.direct_runs:
@@ -282,17 +296,19 @@ class Policy:
         return self._first_allowance + earned
 
 
-def _is_eligible(instance: Instance, allows_batches: bool) -> bool:
+def _is_eligible(instance: Instance, allows_all: bool) -> bool:
     """Return whether an instance may run directly.
 
     Among faults, only duplication may do so, since it runs a handler. A handler of batches needs
-    `allows_batches`: each state that its footprints lack repeats the runs of all its batches.
+    `allows_all`: each state that its footprints lack repeats the runs of all its batches. So does a process
+    that makes remote calls: it is never compiled, and its direct run costs nearly as much as a tracked one.
 
     The engine's own checks of symmetry may not run directly, nor may MONITORED properties, such as
     @linearizable.
     """
-    if instance.takes_batch:
-        return allows_batches
+    processes = getattr(instance.source, "processes", ())
+    if instance.takes_batch or any(process.makes_calls for process in processes):
+        return allows_all
     if instance.kind == "fault":
         return instance.name == "duplicate"
     return instance.kind not in (*DERIVED, *MONITORED)
