@@ -31,7 +31,7 @@ from dscheck.checker.notation.properties import always
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import var
 from dscheck.checker.rules import faults
-from dscheck.checker.rules.audits.dict_order import StoredStates
+from dscheck.checker.rules.audits.repeated_orders import StoredStates
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.instances import STEPS, Instance, fixed_steps
 from dscheck.checker.rules.system import System

@@ -25,7 +25,7 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.rules.audits import dict_order
+from dscheck.checker.rules.audits import sampled_runs
 from dscheck.checker.rules.compiler import CompilerBug, lowering
 from dscheck.checker.rules.direct import policy
 from dscheck.checker.rules.slot import SlotValues
@@ -309,18 +309,18 @@ def test_a_container_that_a_late_run_shares_is_noticed(is_new):
 
 @pytest.fixture
 def early_inline_runs(monkeypatch):
-    monkeypatch.setattr(dict_order, "_MAX_KEPT", 16)
+    monkeypatch.setattr(sampled_runs, "_MAX_KEPT", 16)
 
 
 def count_queried(monkeypatch):
     """Return a list that gets the number of states in each batch."""
-    sizes, sample = [], dict_order.DictOrderAudit.sample_batch
+    sizes, sample = [], sampled_runs.SampledRuns.sample_batch
 
     def record(self, batch, weight):
         sizes.append(len(batch))
         sample(self, batch, weight)
 
-    monkeypatch.setattr(dict_order.DictOrderAudit, "sample_batch", record)
+    monkeypatch.setattr(sampled_runs.SampledRuns, "sample_batch", record)
     return sizes
 
 

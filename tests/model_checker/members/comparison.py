@@ -67,13 +67,13 @@ def narrowing_at(cost: float) -> Iterator[None]:
 @contextmanager
 def collecting_member_methods(names: set[str]) -> Iterator[None]:
     """Add the methods that still choose members when a search ends, and so have not fallen back."""
-    audit_precision = system.System.audit_precision
+    audit_precision = system.System.start_precision_audit
 
     def collect(self: system.System, *arguments: Any) -> None:
         names.update(self.member_methods)
         audit_precision(self, *arguments)
 
-    with patch.object(system.System, "audit_precision", collect):
+    with patch.object(system.System, "start_precision_audit", collect):
         yield
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from dscheck import Model, Verdict, action, always, before, choose, every_step, explore, prove, require, var
 from dscheck.checker.notation.codec import WatchedDict
-from dscheck.checker.rules.audits import dict_order
+from dscheck.checker.rules.audits import dict_order, repeated_orders, sampled_runs
 from dscheck.checker.search import ordered_search
 from model_checker.plain_python.cases.arrival_order import Buffer
 
@@ -69,7 +69,7 @@ class Buffering(Model):
 @pytest.fixture
 def has_few_runs(monkeypatch):
     monkeypatch.setattr(dict_order, "_FOR_SMALL_SEARCH", dict_order.Effort(10_000, 10))
-    monkeypatch.setattr(dict_order, "_UNPROBED_SUBJECTS", 0)
+    monkeypatch.setattr(repeated_orders, "_UNPROBED_SUBJECTS", 0)
 
 
 @pytest.mark.slow
@@ -82,7 +82,7 @@ def test_a_rare_line_gets_its_turn(direct, monkeypatch):
                 return list(self.buffer[1])
             return super().list_writes()
 
-    monkeypatch.setattr(dict_order, "_MAX_KEPT", 4)
+    monkeypatch.setattr(sampled_runs, "_MAX_KEPT", 4)
     assert explore(Rare(), direct=direct).verdict is Verdict.VIOLATED
 
 

@@ -22,7 +22,7 @@ from dscheck import (
     sometimes,
     var,
 )
-from dscheck.checker.rules.audits import dict_order
+from dscheck.checker.rules.audits import dict_order, repeated_orders
 from dscheck.checker.search import ordered_search
 
 SECOND_SEARCH = "the search with ordered keys"
@@ -134,7 +134,7 @@ def test_a_second_search_that_reaches_its_limit_is_reported(monkeypatch):
     monkeypatch.setattr(ordered_search, "limit_states", lambda _: 2)
     assert "the order of the keys in Harmless.waiting" in str(explore(Harmless()))
     # A strict audit then tries the orders that it had left to the second search.
-    monkeypatch.setattr(dict_order, "_FEW_ORDERS", 1)
+    monkeypatch.setattr(repeated_orders, "_FEW_ORDERS", 1)
     assert explore(Harmless(), strict=True).verdict is Verdict.HOLDS
 
 

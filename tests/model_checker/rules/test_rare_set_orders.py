@@ -3,7 +3,7 @@
 import pytest
 
 from dscheck import Model, Verdict, action, always, explore, prove, require, var
-from dscheck.checker.rules.audits import dict_order, set_order
+from dscheck.checker.rules.audits import sampled_runs, set_order
 from dscheck.checker.rules.audits.repetition import Effort
 from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 
@@ -87,7 +87,7 @@ def test_a_sample_is_an_assumption_and_a_strict_search_finds_the_dependence(pick
 @pytest.mark.parametrize("kept_runs", [2, 100])
 @pytest.mark.parametrize("check", [explore, prove])
 def test_a_strict_check_decides_from_the_runs_or_the_states(check, kept_runs, monkeypatch):
-    monkeypatch.setattr(dict_order, "_MAX_KEPT", kept_runs)
+    monkeypatch.setattr(sampled_runs, "_MAX_KEPT", kept_runs)
     result = check(build(never_depend), strict=True)
     assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
     assert has_warning(check(build(rarely_depend), strict=True))

@@ -30,9 +30,12 @@ from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules import phases
-from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
+from dscheck.checker.rules.audits.allowance import Part, estimate_runs
+from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Stage
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
+from dscheck.checker.rules.audits.repeated_orders import Scope
+from dscheck.checker.rules.audits.sampled_runs import SampledRuns
 from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS, Dependence, assume_order
 from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -106,8 +109,11 @@ class System(CompiledModel):
         """
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy, unsplit=unsplit)
-        self.dict_order_audit = DictOrderAudit(self)
-        self.direct = DirectRunner(self, direct, compile_mode, self.dict_order_audit)
+        self.allowance = Part()
+        """The work that the audits and warnings may take. Only `explore` limits it."""
+        self.sampled_runs = SampledRuns(self.instances)
+        self.dict_order_audit = DictOrderAudit(self, self.sampled_runs)
+        self.direct = DirectRunner(self, direct, compile_mode, self.sampled_runs)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.stand_in_audit = StandInAudit(self, self.direct)
         self.identity_audit = IdentityAudit(self, self.direct)
@@ -169,7 +175,7 @@ class System(CompiledModel):
         """Re-run stored footprints, all or a sample, to detect hidden state; return how many were run."""
         abstract = self.spec.audit(sample, seconds) if self.spec else 0
         try:
-            return abstract + audit(self, self.direct, sample, seconds, self._seed)
+            return abstract + audit(self, self.direct, sample, seconds, self._seed, self.allowance.take(0.5))
         finally:
             self.model.layout.check_sharing()  # a second run of a step shows which containers are globals
 
@@ -182,24 +188,42 @@ class System(CompiledModel):
         scope: Scope = "reachable",
     ) -> None:
         """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
+        self.start_precision_audit(path, states, budget, mode, scope)
+        self.finish_precision_audit()
+
+    def start_precision_audit(
+        self, path: Sequence[EngineStep], states: int, budget: Budget, mode: str, scope: Scope
+    ) -> None:
         self.model.layout.check_sharing()
         if self.encoding.loops is not None:
             self.encoding.loops.check_counts()
         self._check_split_orders()  # also before the audits, which Ctrl-C may end
         with phases.auditing("proxies"):
-            self.stand_in_audit.run(path, budget, mode)
+            self.stand_in_audit.run(path, budget, mode, self.allowance.take(0.25))
         with phases.auditing("the order of keys"):
             if self._permutations is not None:
                 self.encoding.key_orders.add_images(
                     [one.map_value for one in self._permutations.transpositions]
                 )
-            self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
+            work = self.allowance.take(0.5)
+            self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope, work=work)
         self._check_split_orders()
         if self.spec is not None:
             with phases.auditing("proxies"):
-                self.spec.stand_in_audit.run((), budget, mode)
+                self.spec.stand_in_audit.run((), budget, mode, self.allowance.take(0.25))
             with phases.auditing("the order of keys"):
                 self.spec.dict_order_audit.run((), states, budget, mode=mode)
+                self.spec.dict_order_audit.finish()
+
+    def finish_precision_audit(self, search_again: Stage | None = None) -> None:
+        self.dict_order_audit.finish(search_again)
+        self._check_split_orders()
+
+    def estimate_python_work(self) -> float:
+        """Return the work of the search's runs in CPython; see audits/allowance.py."""
+        methods = (method for method in self.direct.policy.methods.values() if method.trees)
+        work = sum(estimate_runs(method, self.instances[method.trees[0]]) for method in methods)
+        return work + (self.spec.estimate_python_work() if self.spec else 0.0)
 
     def estimate_value_bytes(self) -> int:
         """Return about how much memory the values of variables take, and the results of direct runs."""
@@ -251,7 +275,7 @@ class System(CompiledModel):
                 has_met_order |= footprint.has_met_order
                 self.add_footprint(tree, footprint)
                 self.stand_in_audit.sample(tree, state, footprint)
-        self.dict_order_audit.sample(tree, state, has_met_order)
+        self.sampled_runs.sample(tree, state, has_met_order)
 
     def _answer(self, tree: int, observe: Observe, picks: list[int], state: list[int]) -> Iterator[Footprint]:
         if tree in self.narrowed:  # `picks` may be from before it was

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
@@ -24,40 +24,25 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import (
     CannotSplit,
     NeedsPrecision,
-    Precision,
     raise_precision,
     with_precision,
 )
 from dscheck.checker.rules import phases
-from dscheck.checker.search import ordered_search
 from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.auto_walks import AutoWalks
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened
 from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.omissions import find_failed, omit_properties
+from dscheck.checker.search.ordered_search import SecondSearch, record_orders
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.limits import Budget, Progress
 from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.allowance import Allowance
     from dscheck.checker.search.walk_parts import DividedWalks
     from dscheck.checker.search.worker_pool import WorkerPool
-
-
-class _Attempt(NamedTuple):
-    model: Model
-    """With the precision that the search has needed."""
-    exploration: Exploration | DividedWalks
-    result: Result
-
-    @property
-    def open_labels(self) -> frozenset[str]:
-        """The dicts on whose order the verdict may depend."""
-        has_verdict = self.result.is_finished or self.result.finding is not None
-        if has_verdict and isinstance(self.exploration, Exploration):
-            return self.exploration.order_audit.open_labels
-        return frozenset()
 
 
 @dataclass(frozen=True)
@@ -70,65 +55,47 @@ class Attempts:
     checkpoint: Checkpoint | None = None
     pool: WorkerPool | None = None
     max_states: int | None = None
+    allowance: Allowance | None = None
+    is_second: bool = False
+    """Whether it is the search with ordered keys. `max_states` and `allowance` are for that."""
 
     def decide(self, model: Model, request: Request) -> Result:
-        is_audited = request.audit != "none"
-        first = self._search(model, request, may_leave_open=is_audited)
-        if not (is_audited and first.open_labels) or self.budget.is_expired:
-            return first.result
-        started = self.budget.elapsed()
-        try:
-            with Phase(phases.ORDERED_SEARCH, is_whole=True):
-                result = self._decide_orders(first, request)
-        except KeyboardInterrupt:  # the first result remains valid, with its assumption
-            result = first.result
-        return replace(result, seconds=first.result.seconds + self.budget.elapsed() - started)
-
-    def _decide_orders(self, first: _Attempt, request: Request) -> Result:
-        model, exploration, result = first
-        assert isinstance(exploration, Exploration)
-        if ordered_search.is_replayable(result):
-            if ordered_search.replays(model, result):
-                return exploration.close_orders(result)
-            model = with_precision(model, Precision(first.open_labels))
-            if self.checkpoint is not None:
-                self.checkpoint.restart_with(model.layout.precision)
-            return self.decide(model, request)
-        if not result.audit_is_complete:  # Ctrl-C or a limit has ended it
-            return result
-        if second := self._search_ordered(first, ordered_search.adapt_request(request)):
-            is_confirmed = ordered_search.agree(result, second.result)
-            if is_confirmed:
-                return exploration.close_orders(result)
-            if second.result.finding is not None:
-                return second.result
-            return replace(second.result, auto_walks=result.auto_walks, beyond_depth=result.beyond_depth)
-        if request.strict and not self.budget.is_expired:  # the long audit may still decide
-            return self._search(model, request, may_leave_open=False).result
+        _, result = self._search(model, request)
         return result
 
-    def _search_ordered(self, first: _Attempt, request: Request) -> _Attempt | None:
-        """Search with the open dicts in order, until none is left. Return None if that decides nothing."""
-        limit = ordered_search.limit_states(first.result)
-        attempts, last = Attempts(self.budget, self.threads, self.progress, max_states=limit), first
-        while last.open_labels:
-            model = with_precision(last.model, Precision(last.open_labels))
-            last = attempts._search(model, request, may_leave_open=True)
-        if last.result.stop == "interrupted":
-            raise KeyboardInterrupt
-        assert isinstance(first.exploration, Exploration)
-        ordered, system = last.model.layout.precision.ordered, first.exploration.system
-        if first.result.finding is None and ordered_search.is_spurious(last.result, ordered, system):
-            return None
-        return last if ordered_search.is_conclusive(last.result) else None
+    def _decide_orders(self, exploration: Exploration, result: Result, request: Request) -> Result:
+        """Finish the audit of the order of keys. Raise NeedsPrecision if the states must record one."""
+        has_verdict = result.is_finished or result.finding is not None
+        is_open = any(exploration.system.dict_order_audit.describe_assumption())
+        if not (has_verdict and is_open) or self.budget.is_expired:
+            return result
+        started = self.budget.elapsed()
+        if request.audit == "none":
+            decided = exploration.finish_audit(result, None)
+        elif self.is_second:
+            decided = exploration.finish_audit(result, record_orders)
+        else:
+            second = SecondSearch(exploration.system, result, request, self._search_second)
+            decided = exploration.finish_audit(result, second.decide)
+            if second.replacement is not None:
+                decided = second.replacement
+        return replace(decided, seconds=result.seconds + self.budget.elapsed() - started)
+
+    def _search_second(
+        self, model: Model, request: Request, max_states: int | None, allowance: Allowance | None
+    ) -> tuple[Model, Result]:
+        attempts = Attempts(
+            self.budget, self.threads, self.progress, None, None, max_states, allowance, is_second=True
+        )
+        return attempts._search(model, request)
 
     def _prepare_walks(self, model: Model, request: Request) -> Callable[[Budget], AutoWalks] | None:
-        is_auxiliary = self.max_states is not None
-        if is_auxiliary or not request.auto_walks or request.engine != "explicit":
+        if self.is_second or not request.auto_walks or request.engine != "explicit":
             return None
         return partial(AutoWalks, model, request, self.budget, self.threads, self.progress)
 
-    def _search(self, model: Model, request: Request, *, may_leave_open: bool) -> _Attempt:
+    def _search(self, model: Model, request: Request) -> tuple[Model, Result]:
+        """Also return the model with the precision that the search has needed."""
         budget, checkpoint = self.budget, self.checkpoint
         failed = checkpoint.failed_properties if checkpoint else []
         unsplit: frozenset[str] | None = frozenset()
@@ -149,7 +116,7 @@ class Attempts:
                     self.pool,
                     unsplit,
                     max_states=self.max_states,
-                    may_leave_open=may_leave_open,
+                    allowance=self.allowance,
                     create_walks=self._prepare_walks(model, current),
                 )
             else:
@@ -162,6 +129,8 @@ class Attempts:
                     result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
                     name = None if result is None else find_failed(model, request, result.finding)
                     if result is not None and name is None and not exploration.needs_tracked_runs:
+                        if isinstance(exploration, Exploration):
+                            result = self._decide_orders(exploration, result, current)
                         phase.name, phase.is_whole = phases.OTHER, False
             except CannotSplit as error:
                 if unsplit is None or error.labels <= unsplit:
@@ -185,7 +154,7 @@ class Attempts:
             elif name is not None:
                 failed = [*failed, name]
             else:
-                return _Attempt(model, exploration, replace(result, failed_advisory=tuple(failed)))
+                return model, replace(result, failed_advisory=(*failed, *result.failed_advisory))
             if checkpoint is not None:
                 checkpoint.restart_without(failed)
 

@@ -7,6 +7,8 @@ The search reuses each footprint in other states. `Auditor` repeats some method 
     with real objects for proxies          raises NeedsPrecision if a library treats them differently
     with dicts in other orders             raises NeedsPrecision if a method depends on the order of keys
     with sets in other orders              finds the lines that depend on the order of a set
+
+They share one allowance of work with the warnings and the second search (rules/audits/allowance.py).
 """
 
 from __future__ import annotations
@@ -18,11 +20,13 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
 from dscheck.checker.rules import phases
-from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
+from dscheck.checker.rules.audits.allowance import Allowance
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
+from dscheck.checker.rules.audits.repeated_orders import Scope, StoredStates
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.audits.set_order import StoredSearch, audit_set_order
 from dscheck.checker.rules.system import System
+from dscheck.checker.search.forecast import estimate_work
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
 from dscheck.checker.search.request import Request
 from dscheck.common.errors import HiddenState, ModelError
@@ -43,8 +47,11 @@ is_mutating: ContextVar[bool] = ContextVar("the search is one of `mutate`", defa
 class Auditor:
     """Audits one search. If a limit interrupts it, the attributes have what it has found until then."""
 
-    def __init__(self, request: Request, budget: Budget, *, has_checkpoint: bool) -> None:
+    def __init__(
+        self, request: Request, budget: Budget, allowance: Allowance, *, has_checkpoint: bool
+    ) -> None:
         self._request, self._budget, self._has_checkpoint = request, budget, has_checkpoint
+        self._allowance = allowance
         self.footprints = 0
         """The number of footprints that were run again."""
         self.is_complete = False
@@ -53,6 +60,15 @@ class Auditor:
         """Whether the search must be repeated with `direct="off"`."""
         self.identity_method = ""
         """The method whose `is` has caused that, if any."""
+
+    def grant_allowance(self, system: System, report: Report | SymbolicReport) -> None:
+        """Limit the audits and warnings by the work of the search, unless the user has asked for more."""
+        if self._request.strict or self._request.audit == "all":
+            return
+        in_engine = estimate_work(system, report).total if isinstance(report, Report) else 0.0
+        self._allowance.earn(max(in_engine, system.estimate_python_work()))
+        for audited in filter(None, (system, system.spec)):
+            audited.allowance = self._allowance
 
     def run(self, system: System, report: Report | SymbolicReport, search: Search | None) -> None:
         """`search` has the states of an explicit search, if it keeps them."""
@@ -66,7 +82,9 @@ class Auditor:
             stored = StoredSearch(search, scope.size, has_successors=not self._request.cluster)
         mode = "strict" if self._request.strict and audit == "sample" else audit
         try:
-            system.audit_precision(report.trace, report.states, self._budget, mode, scope)
+            system.start_precision_audit(report.trace, report.states, self._budget, mode, scope)
+            if self._request.walks is not None:  # no second search follows
+                system.finish_precision_audit()
         except KeyboardInterrupt:  # the verdict lists what is untested as an assumption
             return
         if audit == "none":
@@ -131,7 +149,8 @@ class Auditor:
             direct runs                     set `needs_tracked_runs`, so that the caller searches again
             direct runs and a checkpoint    compare and warn, since a new search would discard its states
         """
-        if not (name := system.identity_audit.find_dependent_method(report.trace, self._budget)):
+        work = system.allowance.take(0.4)
+        if not (name := system.identity_audit.find_dependent_method(report.trace, self._budget, work)):
             return
         if labels := system.list_split_labels():  # the comparison follows the objects of whole places
             raise CannotSplit(labels)

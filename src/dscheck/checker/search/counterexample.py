@@ -79,7 +79,9 @@ def build_counterexample(
             path_system, path, engine_finding = (
                 minimize_path(system, report) if minimize else (system, report.trace, finding)
             )
-            if path != report.trace:
+            if path_system is system and path != report.trace:
+                system.dict_order_audit.note_path(path)
+            elif path != report.trace:
                 path_system.dict_order_audit.check_path(path)
             trace = build_trace(path_system, path, engine_finding)  # with the violation, it also slices
             return Counterexample(

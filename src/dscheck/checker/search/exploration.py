@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol
@@ -24,6 +25,7 @@ from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules import phases
+from dscheck.checker.rules.audits.allowance import Allowance
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
@@ -42,7 +44,7 @@ from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforc
 from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.audits.dict_order import DictOrderAudit
+    from dscheck.checker.rules.audits.dict_order import Stage
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
@@ -93,16 +95,15 @@ class Exploration:
         unsplit: frozenset[str] | None = None,
         *,
         max_states: int | None = None,
-        may_leave_open: bool = False,
+        allowance: Allowance | None = None,
         create_walks: Callable[[Budget], SideSearch] | None = None,
     ) -> None:
         """`workers` is the number of threads; `pool` has the workers of a cluster, if one is used.
 
-        `unsplit` is as for `System`, and `may_leave_open` as for `DictOrderAudit`. `max_states` is a limit
-        that, unlike the user's, allows symmetry reduction. `create_walks` gets the engine's budget.
+        `unsplit` is as for `System`. `max_states` is a limit that, unlike the user's, allows symmetry
+        reduction. `allowance` is that of an earlier search. `create_walks` gets the engine's budget.
         """
         self._max_states = min(filter(None, (request.states, max_states)), default=None)
-        self._may_leave_open = may_leave_open
         self._budget, self._unsplit = budget, unsplit
         self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
         """The time that is left for all phases; None for no limit."""
@@ -127,7 +128,9 @@ class Exploration:
         self._auto_walks = create_walks(self._engine_budget) if create_walks else None
         self._paused_report: Report | None = None
         """That of the search, while it pauses for those walks."""
-        self._auditor = Auditor(request, budget, has_checkpoint=checkpoint is not None)
+        self._auditor = Auditor(
+            request, budget, allowance or Allowance(), has_checkpoint=checkpoint is not None
+        )
 
     @property
     def needs_tracked_runs(self) -> bool:
@@ -138,13 +141,12 @@ class Exploration:
     def system(self) -> System:
         return self._system
 
-    @property
-    def order_audit(self) -> DictOrderAudit:
-        return self._system.dict_order_audit
-
-    def close_orders(self, result: Result) -> Result:
-        """Return its result without the assumption that the order of the open dicts does not matter."""
-        self.order_audit.open_labels = frozenset()
+    @capturing_prints()
+    @collecting_unawaited()
+    def finish_audit(self, result: Result, search_again: Stage | None) -> Result:
+        """Run the last stages of the audit of the order of keys, and update the verdict of its result."""
+        with self._surroundings.undoing_on_restart(), suppress(KeyboardInterrupt):  # the assumption remains
+            self._system.finish_precision_audit(search_again)
         return add_verdict(self._system, result, self._view_doubt)
 
     @capturing_prints()
@@ -176,6 +178,7 @@ class Exploration:
                             phase.name = phases.DISCARDED
                     if report is None and self._checkpoint is not None:
                         self._checkpoint.restart(self._reduction.saved_form)
+                self._auditor.grant_allowance(self._system, report)
                 if report.finding is None:
                     liveness = self._prefix_result or self._check_liveness(report, on_progress)
                     self._audit_view(report, liveness)
@@ -250,7 +253,6 @@ class Exploration:
             legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
             unsplit=self._unsplit,
         )
-        self.order_audit.may_leave_open = self._may_leave_open
         if self._checkpoint is not None:
             self._system.encoding.key_orders.merges_resets = self._checkpoint.merges_resets
 

@@ -3,19 +3,28 @@
 A counterexample is replayed with Python's order. Any other result is compared with that of a second search,
 whose states record the order of the dicts in question. If they agree, the first is reported: its counts treat
 equal dicts as one state, as `==` does.
+
+Unless a run has listed such a dict, the second search gets only what the audits have left of their allowance.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import replace
+from math import inf
 from typing import Final
 
+from dscheck.checker.notation.key_order import IDENTITY
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, with_precision
 from dscheck.checker.notation.printing import capturing_prints
+from dscheck.checker.rules import phases
+from dscheck.checker.rules.audits.allowance import Allowance
+from dscheck.checker.rules.audits.dict_order import Answer, Dependent, Open, leave_open
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
+from dscheck.common.phases import Phase
 from dscheck.common.verdict import Verdict
 
 MIN_STATES: Final = 200_000
@@ -26,12 +35,74 @@ _MAX_FACTOR: Final = 100
 _FACTOR_IF_STRICT: Final = 10
 
 
-def is_replayable(result: Result) -> bool:
+Search = Callable[[Model, Request, int | None, Allowance | None], tuple[Model, Result]]
+"""Gets a limit on the states. Returns the model with all the precision that it has needed, and the result."""
+
+
+class SecondSearch:
+    """`decide` is the stage of rules/audits/dict_order.py."""
+
+    def __init__(self, system: System, first: Result, request: Request, search: Search) -> None:
+        self._system, self._first, self._request, self._search = system, first, request, search
+        self._allowance = system.allowance if isinstance(system.allowance, Allowance) else None
+        self.replacement: Result | None = None
+        """The result of the second search, if it differs from the first."""
+
+    def decide(self, labels: frozenset[str]) -> Answer:
+        first, dicts = self._first, labels - {IDENTITY}
+        if not dicts:
+            return Open(labels)
+        if _is_replayable(first):
+            with Phase(phases.ORDERED_SEARCH, is_whole=True):
+                is_real = _replays(self._system.model, first)
+            return leave_open(labels - dicts) if is_real else record_orders(dicts)
+        if not first.audit_is_complete or (second := self._search_ordered(dicts)) is None:
+            return Open(labels)
+        if _agree(first, second):
+            return leave_open(labels - dicts)
+        if second.finding is None:
+            second = replace(second, auto_walks=first.auto_walks, beyond_depth=first.beyond_depth)
+        self.replacement = second
+        return Dependent(None)
+
+    def _search_ordered(self, labels: frozenset[str]) -> Result | None:
+        """Search with these dicts in order. Return None if that decides nothing."""
+        limit, affordable = limit_states(self._first), self._count_affordable_states()
+        if affordable <= self._first.states:
+            return None
+        if affordable < (limit or inf):
+            limit = int(affordable)
+        with Phase(phases.ORDERED_SEARCH, is_whole=True):
+            model = with_precision(self._system.model, Precision(labels))
+            model, second = self._search(model, _adapt_request(self._request), limit, self._allowance)
+            if second.stop == "interrupted":
+                raise KeyboardInterrupt
+            ordered = model.layout.precision.ordered
+            if self._first.finding is None and _is_spurious(second, ordered, self._system):
+                return None
+        return second if _is_conclusive(second) else None
+
+    def _count_affordable_states(self) -> float:
+        """The allowance limits it only if no run has observed an order, and the first result is a pass."""
+        is_needed = self._system.dict_order_audit.has_seen_listing or self._first.verdict is not Verdict.HOLDS
+        if is_needed or self._allowance is None:
+            return inf
+        return self._first.states * self._allowance.count_searches()
+
+
+def record_orders(labels: frozenset[str]) -> Answer:
+    """The stage for a search that starts again with the open dicts in order, instead of making another."""
+    if not (dicts := labels - {IDENTITY}):
+        return Open(labels)
+    return Dependent(NeedsPrecision("a method may depend on the order of keys", Precision(dicts)))
+
+
+def _is_replayable(result: Result) -> bool:
     """Return whether it has a violation that one run shows, whatever the other states are."""
     return result.finding is not None and result.finding.kind in ("always", "every_step", "fault", "deadlock")
 
 
-def replays(model: Model, result: Result) -> bool:
+def _replays(model: Model, result: Result) -> bool:
     from dscheck.checker.traces.replay import replay_trace
 
     assert result.trace is not None
@@ -40,7 +111,7 @@ def replays(model: Model, result: Result) -> bool:
     )
 
 
-def adapt_request(request: Request) -> Request:
+def _adapt_request(request: Request) -> Request:
     """Return that of the second search. Only the explicit engine bounds its work by a count."""
     symmetry = "auto" if request.symmetry == "on" else request.symmetry
     return replace(request, engine="explicit", symmetry=symmetry, cluster=False)
@@ -62,13 +133,13 @@ def is_message_label(label: str) -> bool:
     return "." not in label
 
 
-def is_conclusive(second: Result) -> bool:
+def _is_conclusive(second: Result) -> bool:
     may_hide_order = bool(second.merged) and second.verdict is Verdict.UNDECIDED  # a @view has a doubt
     return second.finding is not None or (second.is_finished and not may_hide_order)
 
 
 @capturing_prints()
-def is_spurious(second: Result, ordered: Collection[str], system: System) -> bool:
+def _is_spurious(second: Result, ordered: Collection[str], system: System) -> bool:
     """Return whether a violation is due only to the states' distinguishing equal dicts.
 
     Two equal messages may then be in a set, and a step that only reorders keys satisfies its fairness. In
@@ -77,12 +148,12 @@ def is_spurious(second: Result, ordered: Collection[str], system: System) -> boo
     from dscheck.checker.traces.replay import Retraced
 
     has_messages = any(map(is_message_label, ordered))
-    if second.trace is None or (second.trace.loop is None and not (has_messages and is_replayable(second))):
+    if second.trace is None or (second.trace.loop is None and not (has_messages and _is_replayable(second))):
         return False
     return system.dict_order_audit.is_independent(Retraced(system, second.trace).path)
 
 
-def agree(first: Result, second: Result) -> bool:
+def _agree(first: Result, second: Result) -> bool:
     """Of two violations, only the second is known to be a run of Python."""
     has_same_warnings = (first.never_enabled, first.unreached) == (second.never_enabled, second.unreached)
     return first.finding is None and second.finding is None and has_same_warnings

@@ -20,6 +20,7 @@ from dscheck.checker.notation.precision import (
     with_precision,
 )
 from dscheck.checker.notation.printing import capturing_prints
+from dscheck.checker.rules.audits.allowance import SHARE, Part
 from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.search_outcome import WalkStats
@@ -66,7 +67,7 @@ class _PausingExploration(WalkExploration):
         """Raise NeedsPrecision if the walks so far depend on sharing, or on the order of keys."""
         assert self._report is not None
         self._model.layout.check_sharing()
-        self.order_audit.run((), self._report.states, budget)
+        self._system.dict_order_audit.run((), self._report.states, budget, work=Part(SHARE * self.work))
 
     def _compile_model(self) -> None:
         """`walk` has done that."""

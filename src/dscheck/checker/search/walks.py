@@ -63,7 +63,7 @@ class WalkSystem(System):
         self._columns: dict[tuple[type, str], int] = {}
         self._members: dict[Hashable, int] = {}
         self.direct.policy.is_for_walks = True
-        self.dict_order_audit.max_sampled_slots = _MAX_SAMPLED_SLOTS
+        self.sampled_runs.max_slots = _MAX_SAMPLED_SLOTS
         self._step_tests: list[dict[StepTest, int]] = []
         """For each liveness property, the bit of each `enabled(...)` and `taken(...)` in it."""
 

@@ -144,7 +144,7 @@ class Searcher:
             if exploration.needs_tracked_runs:
                 exploration = cls(model, replace(request, direct="off"), budget, self._position)
                 result = exploration.run(self._progress)
-            return result, exploration
+            return exploration.finish_audit(result, None), exploration
 
         with setting(plain_counterexamples, True):  # a simpler one would be searched from the initial states
             return call_precisely(search, self._model)

@@ -58,7 +58,7 @@ class PathCache:
             footprints.append(self._system.run(tree, observe, picks, state))
         self.run_count += len(footprints)
         self._system.stand_in_audit.sample(tree, state, footprints[0])
-        self._system.dict_order_audit.sample(
+        self._system.sampled_runs.sample(
             tree, state, any(footprint.has_met_order for footprint in footprints)
         )
 

@@ -9,13 +9,17 @@ random number. That is *hidden state*.
     randomness.py        detects the use of random numbers and clocks
     logged_values.py     allows a clock whose time is only logged
     surroundings.py      during the search, watches for both
+    allowance.py         limits the work of all the audits after a search
     hidden_state.py      afterwards, repeats a sample of the footprints
-    repetition.py        the loop of the following audits
+    sampled_runs.py      keeps runs of the search for the following audits
+    repetition.py        their loop
+    dict_order.py        decides in stages whether the order of a dict's keys matters
     key_uses/            decides from the source which methods may observe the order of a dict
-    dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
+    narrowed_orders.py   repeats an action with member choices, in all orders of the keys that it lists
+    repeated_orders.py   repeats some runs with the keys of dicts in other orders
+    shared_containers.py selects the containers that those runs also get as one object
     listings.py          finds the runs that iterate over a dict
     variations.py        compares the outcomes of one such run
-    narrowed_orders.py   does both for an action with member choices, in all orders of the keys that it lists
     set_order.py         repeats some runs with sets in other orders
     set_dependences.py   reports the dependences that it finds
     set_uses.py          leaves out the methods that cannot depend on it

@@ -23,6 +23,7 @@ from math import ceil
 from random import Random
 from typing import TYPE_CHECKING
 
+from dscheck.checker.rules.audits.allowance import Part, estimate_run
 from dscheck.checker.rules.divergence import describe_divergence, hidden_state_error
 from dscheck.checker.rules.instances import DERIVED
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -50,12 +51,18 @@ _ROUNDS = 3
 
 
 def audit(
-    system: CompiledModel, direct: DirectRunner, sample: int | None, seconds: float | None, seed: int
+    system: CompiledModel,
+    direct: DirectRunner,
+    sample: int | None,
+    seconds: float | None,
+    seed: int,
+    work: Part,
 ) -> int:
     """Repeat stored footprints, and return how many, not counting those of the extended audit.
 
     `sample` is the number of footprints to repeat, or None for all. `seconds` is the user's time limit.
-    `direct` repeats a sample of its own runs.
+    `direct` repeats a sample of its own runs. `work` does not limit the extended audit, since a run has then
+    really changed something.
     """
     budget = Budget(Limits(seconds=seconds))
     surroundings = system.surroundings
@@ -64,9 +71,9 @@ def audit(
         surroundings.check_before_calls()
     count = 0
     for footprint in _sample_footprints(system, sample, Random(seed)):
-        if count == sample or budget.is_expired:
+        if count == sample or work.is_used_up or budget.is_expired:
             break
-        _check_footprint(system, *footprint)
+        work.charge(_check_footprint(system, *footprint))
         count += 1
     direct.audit(budget)
     if surroundings is not None and surroundings.changed:
@@ -184,7 +191,8 @@ def _interleave_trees(system: CompiledModel, random: Random) -> list[int]:
     return [tree for turn in zip_longest(*trees_by_method.values()) for tree in turn if tree is not None]
 
 
-def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int, is_narrowed: bool) -> None:
+def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int, is_narrowed: bool) -> float:
+    """Raise HiddenState if a run differs from the footprint; otherwise return the work of that run."""
     results, slots = dict(path), system.encoding.slots
 
     def observe(observation: Observation) -> int:
@@ -206,3 +214,4 @@ def _check_footprint(system: CompiledModel, tree: int, path: Path, leaf: int, is
         raise hidden_state_error(
             system.instances[tree], describe_divergence(slots, None, None), system.surroundings
         )
+    return estimate_run(system.instances[tree], rerun)

@@ -11,10 +11,10 @@ outcomes differ, identity_search.py finds out whether the search has differed fr
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from functools import cache
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed
@@ -24,13 +24,14 @@ from dscheck.checker.notation.object_graph import walk, walk_state
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import is_value, key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
-from dscheck.checker.rules.audits.repetition import Repeater, Subject
+from dscheck.checker.rules.audits.repetition import Repeater, Subject, interleave
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State
 from dscheck.common.limits import Budget
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.audits.allowance import Part
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.runner import DirectRunner
 
@@ -53,7 +54,9 @@ class IdentityAudit:
         if _is_in_sparse_sample(self._counts[name]):
             self._samples.append((tree, state))
 
-    def find_dependent_method(self, counterexample: Sequence[EngineStep], budget: Budget) -> str:
+    def find_dependent_method(
+        self, counterexample: Sequence[EngineStep], budget: Budget, work: Part | None = None
+    ) -> str:
         system = self._system
         # `surroundings` is None if the checks for hidden state are off.
         if (
@@ -72,13 +75,18 @@ class IdentityAudit:
                 value, lambda part: shared.setdefault(key(part), part) if is_rebuilt(part) else part
             )
 
-        kept = [*system.list_runs_along(counterexample), *self._samples, *self._direct.list_sampled_runs()]
         may_compare = cache(system.surroundings.may_compare_records)
-        subjects = (
-            Subject(tree, state) for tree, state in kept if may_compare(system.instances[tree].source)
-        )
-        for tree, state, _, _ in Repeater(system, budget).select(subjects):
+        along = [Subject(*run) for run in system.list_runs_along(counterexample)]
+        by_method: defaultdict[str, list[Subject]] = defaultdict(list)
+        for tree, state in (*self._samples, *self._direct.list_sampled_runs()):
+            by_method[system.instances[tree].name].append(Subject(tree, state))
+        # Later runs have met more values, so they come first.
+        sample, repeater = interleave(map(reversed, by_method.values())), Repeater(system, budget, work=work)
+        for tree, state, _, _ in chain(Repeater(system, budget).select(along), repeater.select(sample)):
+            if not may_compare(system.instances[tree].source):
+                continue
             for picks in self._list_picks(tree, state):
+                repeater.charge(tree, 4)  # one to find the picks, and three to compare
                 reads = (_read_fresh, read_shared, _read_stored)
                 runs = (ObjectRun(system, state, read, picks) for read in reads)
                 first, *others = (perform(system, tree, state, run) for run in runs)

@@ -18,6 +18,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from dscheck.checker.notation.precision import NeedsPrecision
+from dscheck.checker.rules.audits.allowance import Part, estimate_run
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.slot import State, pad_state, trim_state
 from dscheck.common.errors import ModelError
@@ -74,8 +75,11 @@ def interleave(groups: Iterable[Iterable[T]]) -> Iterator[T]:
 
 
 class Repeater:
-    def __init__(self, system: CompiledModel, budget: Budget | None, runs: float = inf) -> None:
-        self.system, self._budget, self.runs_left = system, budget, runs
+    def __init__(
+        self, system: CompiledModel, budget: Budget | None, runs: float = inf, work: Part | None = None
+    ) -> None:
+        """It is over after the user's time, the number of `runs`, or its part of the allowance."""
+        self.system, self._budget, self.runs_left, self._work = system, budget, runs, work or Part()
         self.has_left_out = False
         """Whether a limit has ended `select` before its last subject."""
         self._covered: defaultdict[int, dict[tuple[int, ...], _Projections]] = defaultdict(dict)
@@ -83,10 +87,16 @@ class Repeater:
 
     @property
     def is_over(self) -> bool:
-        return self.runs_left <= 0 or (self._budget is not None and self._budget.is_expired)
+        is_expired = self._budget is not None and self._budget.is_expired
+        return self.runs_left <= 0 or self._work.is_used_up or is_expired
+
+    def charge(self, tree: int, runs: int) -> None:
+        """Count runs that the caller has made itself."""
+        self.runs_left -= runs
+        self._work.charge(runs * estimate_run(self.system.instances[tree]))
 
     def select(self, subjects: Iterable[Subject]) -> Iterator[Subject]:
-        """Yield those that are not covered, until the runs or the time are used up."""
+        """Yield those that are not covered, until it is over."""
         for subject in subjects:
             for project, values in self._covered[subject.tree].values():
                 if self._project(subject, project) in values:
@@ -126,16 +136,19 @@ class Repeater:
     def evaluate(self, subject: Subject) -> Evaluation:
         """A method's outcome is the set of those of its enabled combinations of choices."""
         system, (tree, state, after, _) = self.system, subject
-        self.runs_left -= 1
         try:
             if after is not None:
+                self.charge(tree, 1)
                 return self._check_step(tree, state, after)
             footprints = list(system.runs(tree, state))
         except NeedsPrecision:
+            self.charge(tree, 1)
             raise
         except ModelError:
+            self.charge(tree, 1)
             return Evaluation(ModelError)
-        self.runs_left -= len(footprints) - 1
+        self.runs_left -= len(footprints)
+        self._work.charge(sum(estimate_run(system.instances[tree], one) for one in footprints))
         outcomes = frozenset(_to_outcome(system, tree, state, footprint) for footprint in footprints)
         return Evaluation(outcomes - {None}, tuple(_to_branch(system, tree, one) for one in footprints))
 

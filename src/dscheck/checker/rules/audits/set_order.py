@@ -32,6 +32,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.audits.allowance import Part
 from dscheck.checker.rules.audits.instrumenting import instrumenting
 from dscheck.checker.rules.audits.repetition import (
     SMALL_SEARCH,
@@ -60,6 +61,8 @@ _FOR_SMALL_SEARCH: Final = Effort(SMALL_SEARCH, 1_000), SMALL_SEARCH
 _FOR_LARGE_SEARCH: Final = Effort(30, 150), 500
 _BY_MODE: Final = {"strict": (Effort(50_000, 50_000), 500_000), "all": (Effort(inf, inf), maxsize)}
 """These are *thorough*."""
+_PART: Final = 0.8
+"""Of what the other audits have left of the allowance."""
 _MAX_SEARCHED_AGAIN: Final = 5_000_000
 _CACHED_STATES: Final = 500
 
@@ -127,6 +130,7 @@ def _audit_search(
     # The first states are searched again, with another system: its footprints must not reach the result.
     with suppress(ModelError):  # it is about states that the verdict does not cover
         fresh = system.create_copy()
+        fresh.allowance = system.allowance
         spec = None if fresh.spec is None else (fresh.spec.rules, fresh.spec, fresh.spec.initial)
         search = Search(fresh.rules, fresh, fresh.initial, spec=spec)
         _, size = _BY_MODE.get(mode, _FOR_SMALL_SEARCH)
@@ -190,7 +194,7 @@ class SetOrderAudit:
         samples = self._group_samples()
         self._set_effort(stored, *(_FOR_SMALL_SEARCH if state_count <= SMALL_SEARCH else _FOR_LARGE_SEARCH))
         with self._instrumenting():
-            undecided = [name for name in self._methods if not self._decide(name, samples[name])]
+            undecided = self._decide_all(samples, self._system.allowance.take(_PART))
         self.needs_states &= stored is None
         if mode not in _BY_MODE:
             return undecided
@@ -209,16 +213,29 @@ class SetOrderAudit:
         is_reduced = self._system.has_symmetry or bool(self._system.trees(VIEW))
         self._effort, self._states = effort, _States(stored, size, is_reduced=is_reduced)
 
-    def _decide(self, name: str, runs: list[tuple[int, State]]) -> bool:
-        # The search's runs of a step property have only one of its two states.
-        is_step_property = self._is_step_property(name)
-        prober = Repeater(self._system, self._budget, self._effort.probes)
-        witness = _probe(prober, self._list_subjects(name) if is_step_property else _draw(runs))
-        self.needs_states |= is_step_property or witness is not None
-        if witness is not None:
-            return self._decide_in_states(name, chain([witness], self._list_subjects(name), _draw(runs)))
-        has_all = self._has_all_subjects(name) if is_step_property else self._has_all_runs(name)
-        return has_all and not prober.has_left_out
+    def _decide_all(self, samples: dict[str, list[tuple[int, State]]], work: Part) -> list[str]:
+        """Return the undecided methods. Those with few runs come first, and leave more to the others."""
+        decided, witnesses = set(), {}
+        names = sorted(self._methods, key=lambda name: len(samples[name]))
+        for position, name in enumerate(names):
+            # The search's runs of a step property have only one of its two states.
+            is_step_property = self._is_step_property(name)
+            part = work.take(1 / (len(names) - position))
+            prober = Repeater(self._system, self._budget, self._effort.probes, part)
+            witness = _probe(prober, self._list_subjects(name) if is_step_property else _draw(samples[name]))
+            self.needs_states |= is_step_property or witness is not None
+            has_all = self._has_all_subjects(name) if is_step_property else self._has_all_runs(name)
+            if witness is not None:
+                witnesses[name] = witness
+            elif has_all and not prober.has_left_out:
+                decided.add(name)
+        # These methods really iterate over a set, so they get as much again as all audits together.
+        further = self._system.allowance.repeat()
+        for position, (name, witness) in enumerate(witnesses.items()):
+            subjects = chain([witness], self._list_subjects(name), _draw(samples[name]))
+            if self._decide_in_states(name, subjects, further.take(1 / (len(witnesses) - position))):
+                decided.add(name)
+        return [name for name in self._methods if name not in decided]
 
     def _decide_thoroughly(self, name: str, runs: list[tuple[int, State]]) -> bool:
         has_runs = not self._is_step_property(name) and self._has_all_runs(name)
@@ -228,8 +245,8 @@ class SetOrderAudit:
         with self._instrumenting():
             return self._has_all_subjects(name) and self._decide_in_states(name, self._list_subjects(name))
 
-    def _decide_in_states(self, name: str, subjects: Iterable[Subject]) -> bool:
-        is_complete = self._check_method(subjects)
+    def _decide_in_states(self, name: str, subjects: Iterable[Subject], work: Part | None = None) -> bool:
+        is_complete = self._check_method(subjects, work=work)
         return self._is_dependent(name) or (is_complete and self._has_all_subjects(name))
 
     def _decide_in_runs(self, name: str, runs: list[tuple[int, State]]) -> bool:
@@ -275,7 +292,7 @@ class SetOrderAudit:
             for tree in trees
             if not self._is_step_property(name)
         }
-        for tree, state in self._system.dict_order_audit.list_sampled_runs(by_tree):
+        for tree, state in self._system.sampled_runs.list_sampled_runs(by_tree):
             by_tree[tree].append((tree, state))
         return samples
 
@@ -297,18 +314,23 @@ class SetOrderAudit:
         return self._states.are_all and (self._states.has_successors or not self._is_step_property(name))
 
     def _has_all_runs(self, name: str) -> bool:
-        return self._system.dict_order_audit.has_all_runs_of(set(self._methods[name]))
+        return self._system.sampled_runs.has_all_runs_of(set(self._methods[name]))
 
     # -- the comparisons
 
     def _check_method(
-        self, subjects: Iterable[Subject], path: Sequence[EngineStep] = (), *, keeps_evaluations: bool = False
+        self,
+        subjects: Iterable[Subject],
+        path: Sequence[EngineStep] = (),
+        *,
+        keeps_evaluations: bool = False,
+        work: Part | None = None,
     ) -> bool:
         """Note the first dependence in these runs, and return whether it is certain that they have none.
 
         They belong to `path` if that is a counterexample.
         """
-        repeater, is_certain = Repeater(self._system, self._budget, self._effort.runs), True
+        repeater, is_certain = Repeater(self._system, self._budget, self._effort.runs, work), True
         self._dict_fillers.clear()
         with self._system.encoding.key_orders.tentatively():
             for subject in repeater.select(subjects):

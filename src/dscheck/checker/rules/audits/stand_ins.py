@@ -25,6 +25,7 @@ from dscheck.checker.rules.slot import State
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.audits.allowance import Part
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.runner import DirectRunner
     from dscheck.checker.rules.runs.footprint import Footprint
@@ -57,7 +58,7 @@ class StandInAudit:
             if self._counts[name].bit_count() == 1:
                 self._samples[name].append(Subject(tree, state, picks=footprint.run.picks))
 
-    def run(self, path: Sequence[EngineStep], budget: Budget, mode: str) -> None:
+    def run(self, path: Sequence[EngineStep], budget: Budget, mode: str, work: Part) -> None:
         """Raise NeedsPrecision if an outcome differs. With the `mode` "none", only `path` is audited."""
         for subject in self._list_along(path):
             self._compare(subject)
@@ -70,9 +71,10 @@ class StandInAudit:
         repeated = interleave(reversed(samples) for samples in self._samples.values())
         states = self._list_expanded_states()
         crossed = interleave(self._cross(trees, states) for trees in methods)
-        subjects = chain(islice(repeated, count), islice(crossed, count))
-        for subject in Repeater(self._system, budget).select(subjects):
+        repeater = Repeater(self._system, budget, work=work)
+        for subject in repeater.select(interleave([islice(repeated, count), islice(crossed, count)])):
             self._compare(subject)
+            repeater.charge(subject.tree, 2)
 
     def check_step(self, tree: int, state: State, picks: Sequence[int]) -> None:
         """As `run`, for one step alone."""

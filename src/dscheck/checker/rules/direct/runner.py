@@ -24,7 +24,7 @@ from dscheck.checker.rules.divergence import hidden_state_error
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectBatch
-    from dscheck.checker.rules.audits.dict_order import DictOrderAudit
+    from dscheck.checker.rules.audits.sampled_runs import SampledRuns
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.compiler import Compile
     from dscheck.checker.rules.compiler.linker import Linker
@@ -41,11 +41,11 @@ _LISTED_SAMPLES: Final = 8
 
 class DirectRunner:
     def __init__(
-        self, system: CompiledModel, mode: Direct, compile_mode: Compile, order_audit: DictOrderAudit
+        self, system: CompiledModel, mode: Direct, compile_mode: Compile, sampled: SampledRuns
     ) -> None:
         self.compile_mode = compile_mode
         self.policy = Policy(system.instances, system.encoding.slots, mode)
-        self._system, self._order_audit = system, order_audit
+        self._system, self._sampled = system, sampled
         self._executor: Executor | None = None
         self._is_supported = system.surroundings is None or not system.surroundings.cached
         """False if the model cannot run directly. One such case is a cached function that might read a
@@ -94,14 +94,12 @@ class DirectRunner:
         for tree in executor.declined:
             self.policy.method_of(tree).is_eligible = False
         if self.policy.is_for_walks and self._batches >= _COMPLETE_WALK_BATCHES:
-            self._order_audit.sample_batch(batch.select(len(batch) - 1), SAMPLING_INTERVAL)
+            self._sampled.sample_batch(batch.select(len(batch) - 1), SAMPLING_INTERVAL)
         else:
-            self._order_audit.sample_batch(batch, SAMPLING_INTERVAL if self._runs_inline else 1)
+            self._sampled.sample_batch(batch, SAMPLING_INTERVAL if self._runs_inline else 1)
         uncompiled = (method for method in self.policy.methods.values() if not method.is_compiled)
-        self._order_audit.uncompiled_runs = sum(method.direct_runs for method in uncompiled)
-        self._order_audit.direct_methods = {
-            one.name for one in self.policy.methods.values() if one.direct_runs
-        }
+        self._sampled.uncompiled_runs = sum(method.direct_runs for method in uncompiled)
+        self._sampled.direct_methods = {one.name for one in self.policy.methods.values() if one.direct_runs}
         self._sample(batch)
         if executor.linker is not None and self._may_run_inline:
             self._runs_inline = executor.linker.compiler.plan_inline_runs(always=self.policy.is_for_walks)
@@ -109,7 +107,7 @@ class DirectRunner:
     @property
     def _may_run_inline(self) -> bool:
         """An inline run is a compiled one that the search makes without a query. No audit sees it."""
-        return self.compile_mode == "on" and not self._order_audit.may_have_all_runs
+        return self.compile_mode == "on" and not self._sampled.may_have_all_runs
 
     def _count_compiled_runs(self, linker: Linker) -> None:
         system = self._system
@@ -171,12 +169,12 @@ class DirectRunner:
 
     @property
     def has_kept_all_runs(self) -> bool:
-        return self._order_audit.may_have_all_runs
+        return self._sampled.may_have_all_runs
 
     def list_kept_runs(self) -> Iterator[tuple[int, State]]:
         """Like `list_sampled_runs`, but all of a small search, and thousands of a large one."""
         trees = range(len(self._system.instances))
-        return self._order_audit.list_sampled_runs({t for t in trees if self.policy.method_of(t).direct_runs})
+        return self._sampled.list_sampled_runs({t for t in trees if self.policy.method_of(t).direct_runs})
 
     def audit(self, budget: Budget) -> None:
         """Repeat the direct runs of some states; raise HiddenState if a result differs."""

@@ -179,7 +179,7 @@ class KnownFootprints:
             raise
         except ModelError as error:  # the state may be unreachable, so treat misuse like any other exception
             return Rule(tree, tuple(observations.values()), tuple(picks), error=error), None
-        system.dict_order_audit.sample(tree, state, footprint.has_met_order)
+        system.sampled_runs.sample(tree, state, footprint.has_met_order)
         system.stand_in_audit.sample(tree, state, footprint)
         system.add_footprint(tree, footprint)  # the engine caches it too, for its own searches
         return _build_rule(system, tree, tuple(observations.values()), footprint), footprint.next_picks(0)

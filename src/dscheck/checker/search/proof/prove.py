@@ -209,7 +209,7 @@ class _Prover:
             raise
         self._system.audit_precision((), report.states, self._budget, mode, scope="any")
         if has_exact_search:  # the open orders then concern only unreachable states
-            self._system.dict_order_audit.open_labels = frozenset()
+            self._system.dict_order_audit.close()
         elif cti is None and not self._has_searched_all and (violation := self._search_open_orders()):
             return violation
         if cti is None:
@@ -247,7 +247,7 @@ class _Prover:
             return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
         inherent = {*describe_bounds(model), *describe_zero_budgets(model), SAMPLED_ORDERS}
         if result.is_finished and inherent.issuperset(result.account.assumptions):
-            audit.open_labels = frozenset()
+            audit.close()
         return None
 
     def _audit_set_order(self, report: Report, budget: Budget) -> None:

@@ -176,6 +176,6 @@ def _build_violation(
     system = reached.space.system
     path = reexecute(system, path)
     assert loop is None or is_violation(system, tree, path, loop), "the lasso must be valid in Python"
-    system.dict_order_audit.check_path(path)
+    system.dict_order_audit.note_path(path)
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult("violation", (), explain_liveness(system, tree, path, loop), trace)

@@ -150,7 +150,7 @@ def _explain_counterexample(system: System, tree: int, report: LivenessReport) -
             rests_on_view = not is_same_state(state_at(path, loop), state_at(path, -1))
     elif loop is None:
         path, loop = complete_prefix(system, tree, path)
-    system.dict_order_audit.check_path(path)
+    system.dict_order_audit.note_path(path)
     trace = replace(build_trace(system, path), loop=loop)
     finding = explain_liveness(system, tree, path, loop)
     return LivenessResult("violation", (), finding, trace, report.stuck, rests_on_view=rests_on_view)
