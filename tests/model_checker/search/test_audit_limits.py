@@ -1,4 +1,4 @@
-"""Only the user's limit can end an audit, and the result then says so."""
+"""If the user's limit ends an audit, the result says so."""
 
 from types import SimpleNamespace
 
@@ -78,7 +78,7 @@ def test_a_slow_model_is_refused_like_a_fast_one(slow_down):
 
 
 def test_a_changed_global_is_undecided_if_the_limit_ends_its_audit(slow_down):
-    slow_down("audit_precision")
+    slow_down("start_precision_audit")
     result = explore(make_migration(), time=HOUR)
     assert result.verdict is Verdict.UNDECIDED
     assert "whether the changes to features matter" in result.account.obstacle
@@ -92,7 +92,7 @@ def test_a_strict_check_is_undecided_if_the_limit_ends_its_audit(check, slow_dow
 
 
 def test_another_search_has_a_warning(slow_down):
-    slow_down("audit_precision")
+    slow_down("start_precision_audit")
     result = explore(Toggle(), time=HOUR)
     assert result.verdict is Verdict.HOLDS
     assert result.warnings == ("the audit stopped early, after 0 runs",)

@@ -400,7 +400,7 @@ def test_each_initial_state_gets_a_walk():
 
 def test_the_audits_keep_few_states_if_those_are_large(monkeypatch):
     monkeypatch.setattr(walks, "_MAX_SAMPLED_SLOTS", 1_000)
-    audit = walks.WalkSystem(LateCrash()).dict_order_audit
+    audit = walks.WalkSystem(LateCrash()).sampled_runs
     for number in range(100):
         audit.sample(0, [number] * 100, False)
     assert [state[0] for _, state in audit.list_sampled_runs({0})] == list(range(0, 100, 16))

@@ -35,7 +35,7 @@ _OBSERVATION_WORK: Final = 5e-6
 _CODEC_WORK: Final = 4e-5
 _WORK_PER_COST: Final = 5e-6
 """For each unit of `Method.tracked_cost`."""
-_COROUTINE_WORK: Final = 3e-4
+_COROUTINE_WORK: Final = 5e-4
 """A step of a coroutine also restores and saves the frames of its tasks."""
 _TRACKED_PER_DIRECT: Final = 4
 """A tracked run takes about as long as this many direct runs in CPython."""
@@ -59,7 +59,7 @@ class Part:
 
     def take(self, fraction: float) -> Part:
         """Return a fraction of what is left. All that is charged to it is charged here too."""
-        return Part(self.left * fraction, self)
+        return Part(max(self.left, 0) * fraction, self)
 
     def repeat(self) -> Part:
         """Return as much again as it had at first. Nothing is charged here for that."""

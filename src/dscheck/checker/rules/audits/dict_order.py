@@ -211,9 +211,11 @@ class DictOrderAudit:
             uses.leave_out(filter(orders.is_independent, sorted(tracked)))
         return self._list_open()
 
-    def _vary_sample(self, _: frozenset[str]) -> Answer:
-        mode = "sample" if self._question.mode == "strict" else self._question.mode
-        return self._vary_search(mode, self._question.work, is_long=False)
+    def _vary_sample(self, labels: frozenset[str]) -> Answer:
+        _, _, mode, scope, work = self._question
+        if mode == "strict" and scope == "any":  # no search can decide a proof, so the long audit follows
+            return Open(labels)
+        return self._vary_search("sample" if mode == "strict" else mode, work, is_long=False)
 
     def _vary_at_length(self, labels: frozenset[str]) -> Answer:
         """Try many more runs and orders. A second search is usually much faster, so this comes last."""

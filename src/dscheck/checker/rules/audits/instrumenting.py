@@ -28,13 +28,16 @@ from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
 from dscheck.checker.notation.layout import Layout
 from dscheck.checker.notation.model import Model
+from dscheck.checker.rules.audits.allowance import Part
 from dscheck.checker.rules.audits.operands import Operands, find_syntax
 from dscheck.checker.rules.audits.reductions import COMPREHENSIONS, Names, Order, Reductions, find_names
 from dscheck.checker.rules.audits.set_iteration import Site, list_consumed, names_consumer
 from dscheck.common.annotations import list_attributes
 from dscheck.common.generated_code import compile_function
 from dscheck.common.syntax import Function, find_definition, is_generated
+from dscheck.common.user_frames import is_service_file
 
+_FUNCTION_WORK: Final = 2e-3
 _SITE_METHODS: Final = {Order.NEVER: "", Order.IN_EFFECTS: "iterate_in_step", Order.IN_RESULT: "iterate"}
 _UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
 _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
@@ -49,8 +52,11 @@ _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
 class Instrumentation:
     """The functions that have been given other code."""
 
-    def __init__(self, layout: Layout) -> None:
-        self._layout = layout
+    def __init__(self, layout: Layout, work: Part) -> None:
+        """`work` is for the code of dscheck's services, which may be far longer than the model's."""
+        self._layout, self._work = layout, work
+        self.is_complete = True
+        """False if `work` has not sufficed for a function."""
         self.originals: dict[FunctionType, CodeType] = {}
         self.plain_classes: set[type] = set()
         """The classes whose instances need no further look."""
@@ -102,6 +108,11 @@ class Instrumentation:
         is_own = not is_standard(function.__globals__.get("__name__")) or is_generated(code)
         if not is_own or is_instrumented(code) or (definition := find_syntax(code)) is None:
             return
+        if is_service_file(code.co_filename):
+            if self._work.is_used_up:
+                self.is_complete = False
+                return
+            self._work.charge(_FUNCTION_WORK)
         names = find_names(Operands(function, definition, self._layout))
         if (instrumented := _instrument(code, code.co_filename, names)) is not None:
             self.originals[function] = code
@@ -113,9 +124,9 @@ _current: ContextVar[Instrumentation | None] = ContextVar("the instrumented func
 
 
 @contextmanager
-def instrumenting(layout: Layout) -> Iterator[Instrumentation]:
+def instrumenting(layout: Layout, work: Part | None = None) -> Iterator[Instrumentation]:
     """Give all functions their own code again at the end of the block."""
-    token = _current.set(instrumentation := Instrumentation(layout))
+    token = _current.set(instrumentation := Instrumentation(layout, work or Part()))
     try:
         yield instrumentation
     finally:

@@ -33,7 +33,7 @@ from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.allowance import Part
-from dscheck.checker.rules.audits.instrumenting import instrumenting
+from dscheck.checker.rules.audits.instrumenting import Instrumentation, instrumenting
 from dscheck.checker.rules.audits.repetition import (
     SMALL_SEARCH,
     Branch,
@@ -63,6 +63,8 @@ _BY_MODE: Final = {"strict": (Effort(50_000, 50_000), 500_000), "all": (Effort(i
 """These are *thorough*."""
 _PART: Final = 0.8
 """Of what the other audits have left of the allowance."""
+_PART_FOR_SERVICES: Final = 0.6
+"""Of that, for instrumenting their code."""
 _MAX_SEARCHED_AGAIN: Final = 5_000_000
 _CACHED_STATES: Final = 500
 
@@ -193,8 +195,9 @@ class SetOrderAudit:
             return []
         samples = self._group_samples()
         self._set_effort(stored, *(_FOR_SMALL_SEARCH if state_count <= SMALL_SEARCH else _FOR_LARGE_SEARCH))
-        with self._instrumenting():
-            undecided = self._decide_all(samples, self._system.allowance.take(_PART))
+        work = self._system.allowance.take(_PART)
+        with self._instrumenting(work.take(_PART_FOR_SERVICES)) as instrumentation:
+            undecided = self._decide_all(samples, work, instrumentation)
         self.needs_states &= stored is None
         if mode not in _BY_MODE:
             return undecided
@@ -213,7 +216,9 @@ class SetOrderAudit:
         is_reduced = self._system.has_symmetry or bool(self._system.trees(VIEW))
         self._effort, self._states = effort, _States(stored, size, is_reduced=is_reduced)
 
-    def _decide_all(self, samples: dict[str, list[tuple[int, State]]], work: Part) -> list[str]:
+    def _decide_all(
+        self, samples: dict[str, list[tuple[int, State]]], work: Part, instrumentation: Instrumentation
+    ) -> list[str]:
         """Return the undecided methods. Those with few runs come first, and leave more to the others."""
         decided, witnesses = set(), {}
         names = sorted(self._methods, key=lambda name: len(samples[name]))
@@ -229,12 +234,14 @@ class SetOrderAudit:
                 witnesses[name] = witness
             elif has_all and not prober.has_left_out:
                 decided.add(name)
-        # These methods really iterate over a set, so they get as much again as all audits together.
-        further = self._system.allowance.repeat()
+        # These methods really iterate over a set. If they can be decided, they get the allowance once more.
+        further = self._system.allowance.repeat() if instrumentation.is_complete else work
         for position, (name, witness) in enumerate(witnesses.items()):
             subjects = chain([witness], self._list_subjects(name), _draw(samples[name]))
             if self._decide_in_states(name, subjects, further.take(1 / (len(witnesses) - position))):
                 decided.add(name)
+        if not instrumentation.is_complete:
+            decided = set(filter(self._is_dependent, decided))
         return [name for name in self._methods if name not in decided]
 
     def _decide_thoroughly(self, name: str, runs: list[tuple[int, State]]) -> bool:
@@ -272,14 +279,14 @@ class SetOrderAudit:
         return surroundings.preserve() if surroundings else nullcontext()
 
     @contextmanager
-    def _instrumenting(self) -> Iterator[None]:
+    def _instrumenting(self, work: Part | None = None) -> Iterator[Instrumentation]:
         """Instrument the model for a block, in which no other thread runs a model."""
         system = self._system
-        with self._exclusively(), instrumenting(system.model.layout) as instrumentation:
+        with self._exclusively(), instrumenting(system.model.layout, work) as instrumentation:
             instances = (system.instances[tree] for trees in self._methods.values() for tree in trees)
             for root in (system.model, *system.model.layout.nodes, *list_entry_points(instances)):
                 instrumentation.add(root)
-            yield
+            yield instrumentation
 
     # -- what is repeated
 
