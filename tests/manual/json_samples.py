@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 _MODELS = """\
-from dscheck import Model, Node, action, always, counted, eventually, param, require, sometimes, var
+from dscheck import Model, Node, action, always, choose, counted, eventually, param, require, sometimes, var
 
 class Lamp(Node):
     level: int = var(0)
@@ -42,6 +42,13 @@ class Raises(Lamps):
     @action
     def divide(self, lamp: Lamp):
         lamp.level //= lamp.level
+
+class Optional(Lamps):
+    seen: set[int] | None = var(set())
+
+    @action
+    def see(self):
+        self.seen.add(choose(range(7)))
 
 class Unfair(Lamps):
     @action
@@ -171,6 +178,7 @@ COMMANDS = {
         (1, "explore retry.py"),
         (3, "explore lamps.py:Lamps --walks 2"),
         (0, "explore CommitsOnMajority --depth 4"),
+        (0, "explore lamps.py:Optional --direct off --profile"),
         (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),
     ],
     "sweep": [(1, "sweep lamps.py:Dim --top 1 --workers 1 --into swept")],

@@ -21,7 +21,7 @@ FENCE = re.compile(r"^```(\w+)(?: ([\w.-]+))?\n(.*?)^```$", re.MULTILINE | re.DO
 
 MEASURED = re.compile(r"\d[\d,.]*\s?(?:ms|s|min|h|[kMG]?i?B|(?:bytes|states|B)(?:/| per )\w+|bytes)\b")
 """Numbers that differ from run to run: durations, sizes, rates."""
-TIMED_ROWS = ("  slowest ", "  change ")
+TIMED_ROWS = ("  slowest ", "  change ", "  slow at ")
 """Lines of a result that appear only if the machine is slow or busy."""
 
 COMMANDS = {

@@ -39,6 +39,7 @@ size of its decision diagrams. A proof has `footprints`, `rules` (derived from t
 Walks besides a search add `walked_steps`. Once any walk has a violation, `counterexample` is its length.
 
 If the model's code takes most of the time, the mapping has an attribute `slowest` that names those methods.
+In a search, `activity` names a running audit, and `remedy` a line that has made it slow, with what to change.
 """
 STOP_REASONS: Final = {
     "depth": "the depth limit was reached",

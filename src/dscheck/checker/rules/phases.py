@@ -24,6 +24,7 @@ REPORT: Final = "the report"
 OTHER: Final = "other"
 AUDIT: Final = "audit of "
 """The prefix of the name of each audit."""
+KEY_AUDIT: Final = AUDIT + "the order of keys"
 
 
 def auditing(subject: str) -> Phase:

@@ -22,6 +22,7 @@ from time import perf_counter
 from types import FrameType
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules import phases
 from dscheck.common.phases import Phase
 from dscheck.common.user_frames import is_dscheck, is_user_code
@@ -70,6 +71,7 @@ class MethodCost:
 class Tally:
     """The running totals of all instances of one method."""
 
+    method: str = ""
     definition: _Line = ("", 0)
     seconds: float = 0.0
     tracked_runs: int = 0
@@ -85,8 +87,10 @@ class Tally:
         self._started = perf_counter()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         self.seconds += perf_counter() - self._started
+        if isinstance(error, NeedsPrecision):
+            error.method = self.method
 
     def sample(self, observe: Observe) -> Observe:
         """Return the function through which the next run reads the state; for a sampled run, it records the
@@ -104,10 +108,14 @@ class Tally:
 
         return observe_and_record
 
+    def score_reads(self) -> dict[tuple[_Line, int], float]:
+        """Return how much each observation at each line has contributed to the number of runs."""
+        return {read: count * log2(len(self._results[read[1]])) for read, count in self._reads.items()}
+
     def find_costliest_line(self) -> _Line:
         scores: defaultdict[_Line, float] = defaultdict(float)
-        for (line, observation), count in self._reads.items():
-            scores[line] += count * log2(len(self._results[observation]))
+        for (line, _), score in self.score_reads().items():
+            scores[line] += score
         return max(filter(scores.get, scores), key=scores.__getitem__, default=self.definition)
 
 
@@ -132,6 +140,7 @@ class Profiler:
     def tally_of(self, instance: Instance) -> Tally:
         if instance.name not in self.tallies:
             code = getattr(unwrap(instance.source), "__code__", None)
+            self.tallies[instance.name] = Tally(instance.name)
             if code is not None and not is_dscheck(code.co_filename):
                 self.tallies[instance.name].definition = code.co_filename, code.co_firstlineno
         return self.tallies[instance.name]

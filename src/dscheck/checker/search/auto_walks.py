@@ -16,6 +16,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules import phases
+from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.checker.search.forecast import estimate_work, forecast_states, is_growing
 from dscheck.checker.search.request import UNLIMITED_WALKS
 from dscheck.common.limits import enforce_limits
@@ -135,7 +136,7 @@ class AutoWalks:
 
     def _report_progress(self) -> None:
         if self._progress is not None:
-            self._progress({**self._counters, **self.counters, "seconds": self._budget.elapsed()})
+            self._progress(Counters({**self._counters, **self.counters, "seconds": self._budget.elapsed()}))
 
     def report_violation(self, system: System, report: Report) -> Result:
         """Return the walks' violation as the result of the search, which has found none."""

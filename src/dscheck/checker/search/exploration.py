@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
@@ -30,6 +31,7 @@ from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint, storage_options
+from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diagnosis
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
@@ -185,6 +187,10 @@ class Exploration:
                 # To the engine, a limit may look like Ctrl-C. `resolve_stop` gives the true reason.
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
                 self._auditor.run(self._system, report, self._search if self._keeps_states else None)
+        except NeedsPrecision as error:
+            if (diagnosis := current_diagnosis.get()) is not None:
+                diagnosis.note_restart(error)
+            raise
         except _OutOfReach:
             stop = "violation"
         except LimitReached as reached:
@@ -198,6 +204,7 @@ class Exploration:
             result = build_empty_result(cls, params, self._request, stop, seconds, folder)
         else:
             result = self._conclude(report, stop, liveness)
+            self._diagnose()
         if long_calls.warning and stop in ("time", "memory", "interrupted"):
             return replace(result, mistakes=(long_calls.warning, *result.mistakes))
         return result
@@ -215,10 +222,19 @@ class Exploration:
         assert isinstance(report, Report)
         return walks.complete(system, report, result)
 
+    def _diagnose(self) -> None:
+        if (diagnosis := current_diagnosis.get()) is not None:
+            if self._auditor.identity_method:
+                diagnosis.note_identity(self._auditor.identity_method)
+            with Phase(phases.REPORT), suppress(KeyboardInterrupt):  # the result remains valid
+                diagnosis.conclude(self._system, self._reduction, self._budget.elapsed())
+
     def _report_progress(self, progress: Progress, counters: dict[str, int]) -> None:
         python = self._python_work
         seconds, in_python = self._budget.elapsed(), python.seconds
         slowest = format_slowest(python.costs, in_python) if is_mostly_python(in_python, seconds) else ""
+        if (diagnosis := current_diagnosis.get()) is not None:
+            diagnosis.observe(self._system, self._reduction, seconds)
         of_walks = self._auto_walks.counters if self._auto_walks else {}
         progress(
             Counters({**counters, **of_walks, "python_calls": python.calls, "seconds": seconds}, slowest)

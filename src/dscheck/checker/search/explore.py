@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
+from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import with_precision
@@ -24,6 +25,7 @@ from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.search.attempts import Attempts
 from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
+from dscheck.checker.search.diagnostics.fast_paths.diagnosis import Diagnosis, current_diagnosis
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.request import (
     DEFAULT_INTERVAL_SECONDS,
@@ -186,9 +188,15 @@ def explore(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     arguments = dict(locals())  # all parameters by name, since there is no other local yet
-    with Phase(phases.OTHER) as whole:
+    diagnosis = Diagnosis(is_requested=profile)
+    with Phase(phases.OTHER) as whole, setting(current_diagnosis, diagnosis):
         result = _set_up_and_search(arguments)
-    return replace(result, phases=whole.seconds, audit_seconds=phases.select_audits(whole.seconds))
+    return replace(
+        result,
+        phases=whole.seconds,
+        audit_seconds=phases.select_audits(whole.seconds),
+        lost_paths=diagnosis.list_lost(result.seconds, whole.seconds),
+    )
 
 
 def _set_up_and_search(arguments: Mapping[str, Any]) -> Result:

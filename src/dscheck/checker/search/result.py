@@ -211,6 +211,7 @@ class Result(SearchOutcome):
     def _profile_json(self) -> dict[str, Any]:
         return {
             "profile": [asdict(cost) for cost in self.profile],
+            "lost_paths": [{**asdict(lost), "fast_path": lost.fast_path.value} for lost in self.lost_paths],
             "phases": [
                 {"phase": name, "cpu_seconds": round(spent, 3)} for name, spent in self.phases.items()
             ],

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Literal, Self
 
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
+from dscheck.checker.search.diagnostics.fast_paths.lost_path import LostPath
 from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.outcome import ModelOutcome
@@ -122,6 +123,8 @@ class SearchOutcome(ModelOutcome):
     """The CPU time of each audit after the search, by its subject."""
     phases: Mapping[str, float] = field(default_factory=dict, compare=False)
     """The CPU time of the call of `explore`, divided among its phases. It includes all threads."""
+    lost_paths: tuple[LostPath, ...] = field(default=(), compare=False)
+    """The optimisations that lines of the model have prevented, if the search was slow or is profiled."""
     shows_profile: bool = False
     """Whether the text and the JSON include `profile` and `phases`."""
     audit_is_complete: bool

@@ -138,8 +138,11 @@ def format_search_progress(counters: Mapping[str, float]) -> str:
     if "bytes" in counters and "walks" not in counters:
         parts.append(format_size(counters["bytes"]))
     parts.append(format_duration(seconds))
+    # These come near the start, since a terminal cuts off the end.
     if slowest := getattr(counters, "slowest", ""):
-        parts.insert(2, f"slowest: {slowest}")  # near the start, since a terminal cuts off the end
+        parts.insert(2, f"slowest: {slowest}")
+    if remedy := getattr(counters, "remedy", ""):
+        parts.insert(2, f"slow at {remedy}")
     if activity := getattr(counters, "activity", ""):
         parts.insert(0, f"{activity}:")
     if "counterexample" in counters:

@@ -10,6 +10,7 @@ from typing import Final
 
 from dscheck.checker.rules import phases
 from dscheck.checker.rules.profiler import Fallback, MethodCost
+from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diagnosis
 from dscheck.common.phases import list_running_phases
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import escape_unprintable
@@ -31,6 +32,12 @@ class Counters(dict[str, float]):
         """The result of `format_slowest` if Python takes most of the time; otherwise empty."""
         self.activity = next(filter(phases.is_audit, list_running_phases()), "")
         """The audit or second search that is running; empty during the search itself."""
+        self._diagnosis = current_diagnosis.get()
+
+    @property
+    def remedy(self) -> str:
+        """The line that has made a long search slow, with the remedy; otherwise empty."""
+        return self._diagnosis.describe_progress(self["seconds"], self.activity) if self._diagnosis else ""
 
 
 def update_counters(counters: Mapping[str, float], numbers: Mapping[str, float]) -> Counters:

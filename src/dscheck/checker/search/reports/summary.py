@@ -10,6 +10,7 @@ cost      0.6 s
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 from shlex import quote
 
 from dscheck.checker.search.diagnostics.profile import format_summary_rows, is_mostly_python
@@ -186,7 +187,9 @@ def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, st
             cost += f", {result.bytes_per_state:.1f} bytes per state"
     yield "cost", cost
     if is_slow:
-        yield from format_summary_rows(result.profile, result.python_seconds)
+        rows = format_summary_rows(result.profile, result.python_seconds)
+        yield from islice(rows, 1) if result.lost_paths else rows  # those name better lines to change
+    yield from (("slow at", str(lost)) for lost in result.lost_paths)
 
 
 def _format_acceptance(result: SearchOutcome) -> str:

@@ -1,0 +1,51 @@
+"""What the searches of one call of `explore` leave behind for the diagnosis. It is cheap to collect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from traceback import walk_tb
+from typing import NamedTuple
+
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
+from dscheck.common.user_frames import is_user_code
+
+Line = tuple[str, int]
+"""A file, and the number of a line."""
+
+
+class Restart(NamedTuple):
+    """Why a search had to start again."""
+
+    precision: Precision
+    unsplit: frozenset[str]
+    lines: Sequence[Line]
+    """The user's lines that may have caused it."""
+    method: str
+    """The method whose tracked run has noticed it; otherwise empty."""
+
+
+class OpenOrder(NamedTuple):
+    """The dicts whose order of keys may matter according to the source, and the lines that list them."""
+
+    labels: frozenset[str]
+    lines: Sequence[Line]
+
+
+@dataclass
+class Evidence:
+    restarts: list[Restart] = field(default_factory=list)
+    identity_method: str = ""
+    """The method whose `is` has turned direct runs off."""
+    open_order: OpenOrder | None = None
+
+    def add_restart(self, error: NeedsPrecision) -> None:
+        unsplit = error.labels if isinstance(error, CannotSplit) else frozenset()
+        lines = error.lines or list(_list_user_lines(error.__cause__ or error))[-1:]
+        self.restarts.append(Restart(error.precision, unsplit, lines, error.method))
+
+
+def _list_user_lines(error: BaseException) -> Iterator[Line]:
+    for frame, line in walk_tb(error.__traceback__):
+        if is_user_code(frame.f_code.co_filename):
+            yield frame.f_code.co_filename, line
