@@ -1,56 +1,57 @@
-"""Entry point of `python -m benchmarks.rewrites`."""
+"""Entry point of `python -m benchmarks.rewrites`. It fails if a rewrite changes the states or the verdict."""
 
 from __future__ import annotations
 
 import argparse
-import json
-import shlex
+import re
 import sys
-from collections.abc import Sequence
+from dataclasses import asdict
 from statistics import median
-from typing import Final
 
-from benchmarks.process import measure
-from benchmarks.specifications.checkers import DSCHECK
-
-_MODELS: Final = "benchmarks/rewrites/models"
-_PAIRS: Final = {
-    "a list of dicts": (f"{_MODELS}/nested.py:Nested", f"{_MODELS}/nested.py:Flat --symmetry off"),
-    "an invariant over all nodes": (
-        f"{_MODELS}/type_ok.py --property all_in_range",
-        f"{_MODELS}/type_ok.py --property each_in_range",
-    ),
-    "both, in acp_nb": (
-        "benchmarks/specifications/models/acp_nb.py --n 3",
-        f"{_MODELS}/acp_nb_split.py --n 3",
-    ),
-    "a store in an object": (f"{_MODELS}/store.py:InObject", f"{_MODELS}/store.py:InModel"),
-    "a class with dicts": (f"{_MODELS}/real_cache.py", f"{_MODELS}/real_cache.py --audit none"),
-}
+from benchmarks.rewrites.catalogue import REWRITES
+from benchmarks.rewrites.matrix import MAX_RATIO, MODELS, Comparison, compare, rewrite_model
+from benchmarks.rewrites.work import WEIGHTS
 
 
-def _time_search(dscheck: Sequence[str], arguments: str, runs: int) -> tuple[int, float]:
-    command = [*dscheck, "explore", *arguments.split(), "--workers", "1", "--no-progress", "--json", "-"]
-    results = [measure(command) for _ in range(runs)]
-    return json.loads(results[0][0])["covered"]["states"], median(cost.cpu for _, cost in results)
+def _describe(comparison: Comparison) -> str:
+    """Name the counts that explain a difference."""
+    before, after = asdict(comparison.written.work), asdict(comparison.rewritten.work)
+    threshold = comparison.written.work.cost / 10
+    changed = [name for name, weight in WEIGHTS.items() if weight * abs(after[name] - before[name]) > threshold]
+    parts = [f"{name} {before[name]:,} to {after[name]:,}" for name in changed]
+    parts += [f"assumes {text}" for text in sorted(comparison.new_assumptions)]
+    return "; ".join(parts)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(
         prog="python -m benchmarks.rewrites",
-        description="Time models beside their faster rewrites: median CPU seconds of whole commands.",
+        description="Rewrite models in harmless ways, and list the pairs that cost more or add an assumption.",
     )
-    parser.add_argument("--runs", type=int, default=3, metavar="N", help="runs of each command [default: 3]")
-    parser.add_argument("--dscheck", type=shlex.split, default=DSCHECK, metavar="COMMAND")
+    parser.add_argument("--only", default="", metavar="REGEX", help="select pairs by `model/rewrite`")
+    parser.add_argument("--all", action="store_true", help="list every pair, and not only the cliffs")
     args = parser.parse_args()
-    if args.runs < 1:
-        parser.error("--runs must be positive")
-    print("| model | states | as written | rewritten |\n|---|--:|--:|--:|")
-    for name, pair in _PAIRS.items():
-        (states, natural), (others, rewritten) = (_time_search(args.dscheck, one, args.runs) for one in pair)
-        if states != others:
-            sys.exit(f"{name}: {states:,} states as written, but {others:,} when rewritten")
-        print(f"| {name} | {states:,} | {natural:.2f} | {rewritten:.2f} |", flush=True)
+    pairs = [(model, name) for name in REWRITES for model in MODELS if re.search(args.only, f"{model}/{name}")]
+    pairs = [pair for pair in pairs if rewrite_model(*pair) is not None]
+    if not pairs:
+        parser.error("--only selects no pair")
+    print("| model | rewrite | work | CPU time | difference |\n|---|---|--:|--:|---|")
+    comparisons = []
+    for model, name in pairs:
+        comparisons.append(one := compare(model, name))
+        if args.all or one.is_cliff or not one.is_equivalent:
+            difference = _describe(one) if one.is_equivalent else "ANOTHER RESULT"
+            time = one.rewritten.seconds / one.written.seconds
+            print(f"| {model} | {name} | {one.ratio:.2f} | {time:.2f} | {difference} |", flush=True)
+    ratios = [one.ratio for one in comparisons]
+    print(
+        f"\n{len(pairs)} pairs of {len({name for _, name in pairs})} rewrites: "
+        f"{sum(ratio > MAX_RATIO for ratio in ratios)} cost over {MAX_RATIO} times, and "
+        f"{sum(bool(one.new_assumptions) for one in comparisons)} add an assumption. "
+        f"The median is {median(ratios):.2f}, and the maximum {max(ratios):.1f}."
+    )
+    if not all(one.is_equivalent for one in comparisons):
+        sys.exit("a rewrite has changed the states or the verdict")
 
 
 if __name__ == "__main__":

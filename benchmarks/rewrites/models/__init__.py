@@ -1,1 +1,1 @@
-"""The models of `python -m benchmarks.rewrites`."""
+"""The models of `python -m benchmarks.rewrites.by_hand`."""
