@@ -17,7 +17,9 @@ def _describe(comparison: Comparison) -> str:
     """Name the counts that explain a difference."""
     before, after = asdict(comparison.written.work), asdict(comparison.rewritten.work)
     threshold = comparison.written.work.cost / 10
-    changed = [name for name, weight in WEIGHTS.items() if weight * abs(after[name] - before[name]) > threshold]
+    changed = [
+        name for name, weight in WEIGHTS.items() if weight * abs(after[name] - before[name]) > threshold
+    ]
     parts = [f"{name} {before[name]:,} to {after[name]:,}" for name in changed]
     parts += [f"assumes {text}" for text in sorted(comparison.new_assumptions)]
     return "; ".join(parts)
@@ -31,7 +33,9 @@ def main() -> None:
     parser.add_argument("--only", default="", metavar="REGEX", help="select pairs by `model/rewrite`")
     parser.add_argument("--all", action="store_true", help="list every pair, and not only the cliffs")
     args = parser.parse_args()
-    pairs = [(model, name) for name in REWRITES for model in MODELS if re.search(args.only, f"{model}/{name}")]
+    pairs = [
+        (model, name) for name in REWRITES for model in MODELS if re.search(args.only, f"{model}/{name}")
+    ]
     pairs = [pair for pair in pairs if rewrite_model(*pair) is not None]
     if not pairs:
         parser.error("--only selects no pair")

@@ -14,7 +14,14 @@ REWRITES: Final[dict[str, Rewrite]] = {}
 _CONSUMERS: Final = ("all", "any", "sum", "min", "max", "sorted", "list", "tuple", "set", "frozenset")
 _MARKS: Final = ("action", "receive", "process", "always", "bound", "sometimes")
 _ARITHMETIC: Final = {ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.Mod: "mod", ast.BitOr: "or_"}
-_COMPARISONS: Final = {ast.Eq: "eq", ast.NotEq: "ne", ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge"}
+_COMPARISONS: Final = {
+    ast.Eq: "eq",
+    ast.NotEq: "ne",
+    ast.Lt: "lt",
+    ast.LtE: "le",
+    ast.Gt: "gt",
+    ast.GtE: "ge",
+}
 _LOGGER: Final = "import logging\nlogger = logging.getLogger('model')"
 
 
@@ -69,10 +76,17 @@ def _with_body(function: Any, text: str) -> str:
 
 
 def _add_line(name: str, line: str, prelude: str = "") -> None:
-    """Add a rewrite that begins each action, handler and property with a line. `self` is the model."""
+    """Add a rewrite that begins each action, handler and property with a line.
+
+    In a process, the line follows each pause. At the start, it would be a step of its own.
+    """
 
     def edit(node: Any, place: Place) -> str | None:
-        return _with_body(node, f"{line}\n{show_block(node.body)}") if _is_marked(node, place) else None
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Yield):
+            return f"{show(node)}\n{line}" if _is_marked(place.function, place) else None
+        if _is_marked(node, place) and not _has(node, ast.Yield, ast.YieldFrom):
+            return _with_body(node, f"{line}\n{show_block(node.body)}")
+        return None
 
     REWRITES[name] = Rewrite(edit, prelude)
 
@@ -114,7 +128,9 @@ def _wrap_guards(name: str, template: str, prelude: str = "") -> None:
 @_rewrite()
 def generator_for_list(node: Any, place: Place) -> str | None:
     is_returned_by_helper = isinstance(place.parent, ast.Return) and place.function.name == "receivable"
-    if isinstance(node, ast.ListComp) and (_is_call(place.parent, *_CONSUMERS, "choose") or is_returned_by_helper):
+    if isinstance(node, ast.ListComp) and (
+        _is_call(place.parent, *_CONSUMERS, "choose") or is_returned_by_helper
+    ):
         return f"({_show_items(node)})"
     return None
 
@@ -152,7 +168,9 @@ def generator_in_local(node: Any, place: Place) -> str | None:
 def iterator_in_local(node: Any, place: Place) -> str | None:
     if not isinstance(node, ast.For):
         return None
-    return f"{place.fresh} = iter({show(node.iter)})\n{show(replace_fields(node, iter=ast.Name(place.fresh)))}"
+    return (
+        f"{place.fresh} = iter({show(node.iter)})\n{show(replace_fields(node, iter=ast.Name(place.fresh)))}"
+    )
 
 
 @_rewrite()
@@ -231,13 +249,17 @@ def any_for_all(node: Any, _: Place) -> str | None:
 
 
 _wrap_iterables("loop_over_list", "list({})")
-_add_line("generator_of_constants", "sizes = (n for n in SIZES if n > 1)\nsize = min(sizes)", "SIZES = (1, 2, 3)")
+_add_line(
+    "generator_of_constants", "sizes = (n for n in SIZES if n > 1)\nsize = min(sizes)", "SIZES = (1, 2, 3)"
+)
 
 # -- itertools and functools
 
 _wrap_iterables("itertools_chain", "itertools.chain({})", "import itertools")
 _wrap_iterables("itertools_islice", "itertools.islice({}, None)", "import itertools")
-_add_line("itertools_accumulate", "total = max(itertools.accumulate(SIZES))", "import itertools\nSIZES = (1, 2)")
+_add_line(
+    "itertools_accumulate", "total = max(itertools.accumulate(SIZES))", "import itertools\nSIZES = (1, 2)"
+)
 
 
 @_rewrite("import itertools")
@@ -309,7 +331,9 @@ def operator_itemgetter(node: Any, _: Place) -> str | None:
 @_rewrite("import operator")
 def operator_attrgetter(node: Any, _: Place) -> str | None:
     match node:
-        case ast.GeneratorExp(ast.Attribute(ast.Name(owner), name), [ast.comprehension(ast.Name(target), items, [])]):
+        case ast.GeneratorExp(
+            ast.Attribute(ast.Name(owner), name), [ast.comprehension(ast.Name(target), items, [])]
+        ):
             if owner == target:
                 return f"map(operator.attrgetter({name!r}), {show(items)})"
     return None
@@ -335,7 +359,9 @@ _wrap_lengths("math_inf", "min({}, math.inf)", "import math")
 _wrap_lengths("number_through_text", "int(str({}))")
 _add_line("math_of_constants", "size = math.ceil(math.log2(len(SIZES)))", "import math\nSIZES = (1, 2, 3)")
 _add_line("import_in_function", "import math\nsize = math.isqrt(9)")
-_add_line("statistics_of_constants", "size = statistics.median(SIZES)", "import statistics\nSIZES = (1, 2, 3)")
+_add_line(
+    "statistics_of_constants", "size = statistics.median(SIZES)", "import statistics\nSIZES = (1, 2, 3)"
+)
 
 # -- helpers
 
@@ -374,7 +400,9 @@ _wrap_body("try_other_error", "try:", "except ZeroDivisionError:\n    raise Valu
 _wrap_body("try_and_log", "try:", "except Exception:\n    logger.exception('failed')\n    raise", _LOGGER)
 _wrap_body("try_finally", "try:", "finally:\n    done = True")
 _wrap_body("with_suppress", "with contextlib.suppress(ZeroDivisionError):", prelude="import contextlib")
-_add_line("try_around_library", "try:\n    heapq.heapify([2, 1])\nexcept TypeError:\n    pass", "import heapq")
+_add_line(
+    "try_around_library", "try:\n    heapq.heapify([2, 1])\nexcept TypeError:\n    pass", "import heapq"
+)
 
 
 @_rewrite("def get(mapping, key, default):\n  try: return mapping[key]\n  except KeyError: return default")
@@ -389,7 +417,9 @@ def try_for_get(node: Any, _: Place) -> str | None:
 
 _add_line("log_constant", "logger.debug('a step of %s', 'the model')", _LOGGER)
 _add_line("log_if_enabled", "if logger.isEnabledFor(logging.DEBUG):\n    logger.debug('a step')", _LOGGER)
-_wrap_guards("log_guard", "{name} = bool({condition})\nlogger.debug(f'guard: {{{name}}}')\nrequire({name})", _LOGGER)
+_wrap_guards(
+    "log_guard", "{name} = bool({condition})\nlogger.debug(f'guard: {{{name}}}')\nrequire({name})", _LOGGER
+)
 _add_line("assertion", "assert self is not None, 'no model'")
 
 # -- tuples and records

@@ -413,6 +413,97 @@ CASES = {
         ...     yield len(xs)
         ... list(produce())
     """,
+    "libraries": """
+        operator.add(v, w) ¦ operator.lt(v, w) ¦ operator.ne(v, w), operator.not_(v), operator.truth(v)
+        operator.contains(v, 1) ¦ operator.getitem(v, j) ¦ operator.neg(v) ¦ operator.add(i) ¦ operator.eq(a=1)
+        list(map(operator.floordiv, xs, ys)) ¦ list(map(operator.invert, ys)) ¦ operator.is_(v, None)
+        operator.contains(xs, xs.pop()) ¦ operator.itemgetter(j)(v) ¦ operator.itemgetter(0, j)(xs)
+        operator.itemgetter() ¦ sorted(ps, key=operator.itemgetter(1)) ¦ operator.attrgetter('x')(v)
+        operator.attrgetter('x.real', 'y')(v) ¦ a = operator.attrgetter(j); 1 ¦ operator.itemgetter(0)(holder=xs)
+        functools.partial(mix, i, d=2)(j, d=3) ¦ functools.partial(max, key=abs)(xs) ¦ functools.partial(j)()
+        FIRST(v) ¦ COORDINATES(v) ¦ AT_LEAST_ONE(j), AT_LEAST_ONE(j, -2, key=None) ¦ functools.partial(len).func
+        functools.reduce(operator.add, xs, 0) ¦ functools.reduce(operator.add, z, j) ¦ functools.reduce(max, xs)
+        functools.reduce(operator.sub, z, 0) ¦ functools.reduce(operator.add, rows, []) ¦ math.prod(z, start=j)
+        functools.reduce(lambda a, x: xs.append(x) or a, ys, None) ¦ math.prod([big, edge]) ¦ math.prod(v)
+        functools.reduce(operator.add, [0.1] * 10, 0) ¦ list(itertools.islice(v, j)) ¦ list(itertools.islice(xs))
+        list(itertools.islice(xs, lo, hi)) ¦ list(itertools.islice(xs, lo, None, j)) ¦ itertools.islice(j, 0); 1
+        a = iter(xs); list(itertools.islice(a, 1)), list(a) ¦ a = itertools.islice(xs, 9); xs.append(7); list(a)
+        sorted(itertools.islice(z, None)) ¦ list(itertools.islice(z, 1)) ¦ list(itertools.filterfalse(None, xs))
+        list(itertools.filterfalse(lambda x: x > j, xs)) ¦ list(itertools.starmap(operator.mul, ps))
+        list(itertools.compress(xs, ys)) ¦ list(itertools.takewhile(bool, xs)), list(itertools.dropwhile(bool, xs))
+        a = itertools.takewhile(xs.append, ys); xs[:], list(a) ¦ list(itertools.accumulate(xs, initial=j))
+        a = itertools.accumulate(xs); xs.append(7); list(a) ¦ list(itertools.accumulate(xs, max))
+        list(itertools.zip_longest(xs, ys, fillvalue=v)) ¦ a = list(itertools.zip_longest(rows)); a[0][0].append(1)
+        a = iter(xs); list(itertools.zip_longest(a, a)) ¦ a = iter(xs); heapq.nsmallest(0, a), list(a)
+        [(k, list(g)) for k, g in itertools.groupby(xs)] ¦ list(heapq.merge(xs, ys)) ¦ heapq.nlargest(j, xs)
+        heapq.heapify(xs) ¦ heapq.heappush(xs, j) ¦ heapq.heappop(xs) ¦ heapq.heappush(t, 1) ¦ heapq.heappop(rows)
+        a = []; heapq.heappush(a, xs); xs.append(7); a ¦ bisect.insort(ys, j), bisect.bisect_left(ys, 1)
+        a = bytearray(2); a[0] += 1; a[0] ¦ a = OrderedDict(); a[j] = 1; len(a) ¦ math.isqrt(i), math.fsum(xs)
+        a = list_up_to(j); a.append(1); a.pop(), len(a) ¦ square(j) ¦ square(xs)
+        logging.getLogger('edges').debug('%s', xs.pop()) ¦ logging.debug() ¦ LOGGER.log(v, 'text')
+        LOGGER.info(f'{j}', stacklevel=2), LOGGER.isEnabledFor(logging.DEBUG) ¦ logging.log(logging.DEBUG, xs)
+        import math as m; from operator import add; add(m.gcd(i, j), 1) ¦ from math import nothing
+        list(iter_runs(xs)) ¦ a = iter_runs(xs); xs.append(7); list(a) ¦ list(iter_both(z, ys))
+        [len(a) for a in iter_growing(xs)] ¦ next(iter_both(xs, v), None)
+    """,
+    "handlers": """
+        try: a = v[j]
+        ... except KeyError: a = 'key'
+        ... except LookupError: a = 'index'
+        ... else: a = [a]
+        ... a
+        try: d[j] += xs.pop()
+        ... except (ValueError, KeyError): d[j] = 1
+        try: del d[xs.pop()]
+        ... except KeyError: xs.append(7)
+        try: rows[j].append(1); rows[1].pop()
+        ... except IndexError: rows.append([])
+        try: a = Counter(d)[j], self.scores[j]
+        ... except KeyError: a = 9
+        ... a
+        try: a = self.scores[j]
+        ... except KeyError: a = 9
+        ... a
+        try: a = defaultdict(int, d)[j]
+        ... except KeyError: a = 9
+        ... a
+        try: a = d[j]
+        ... except KeyError as error: a = error.args
+        ... a
+        try: require(b)
+        ... except BaseException: xs.append(1)
+        try: require(b)
+        ... except Exception: xs.append(1)
+        try: xs.append(2); require(xs[1:])
+        ... finally: xs.clear(); choose(ys)
+        try:
+        ...     if j: require(b)
+        ... finally: xs.append(choose(ys))
+        try: require(b)
+        ... finally: a = 1
+        with contextlib.suppress(KeyError, IndexError): del xs[j]; xs.append(7)
+        with contextlib.suppress(BaseException): require(b)
+        def find():
+        ...     try:
+        ...         for x in ys:
+        ...             try:
+        ...                 if x == 0: break
+        ...                 if x == 5: return len(xs)
+        ...             finally: xs.append(x)
+        ...         else: return -1
+        ...     finally: xs.append(9)
+        ... find()
+        for x in ys:
+        ...     try:
+        ...         for y in xs[:]:
+        ...             if y == x: break
+        ...         else: continue
+        ...     finally: xs.append(x)
+        def replace_result():
+        ...     try: return 1
+        ...     finally: return 2
+        ... replace_result()
+    """,
     "effects": """
         min((x // 8 for x in {1, 2, 8}), key=lambda x: 0) ¦ max([x // 8 for x in {1, 2, 8}], key=lambda x: 0)
         max(x == 8 or 1 for x in {1, 2, 8}) ¦ sorted((x // 8 for x in {1, 2, 8}), key=lambda x: 0)

@@ -19,6 +19,7 @@ from model_checker.compiler.statements import SENDS
 from model_checker.compiler.writer import Scope, Writer, split_templates
 
 IMPORTS = """\
+import bisect, contextlib, functools, heapq, itertools, logging, math, operator
 from collections import Counter, OrderedDict, defaultdict, deque
 from copy import copy, deepcopy
 from dataclasses import replace

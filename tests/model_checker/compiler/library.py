@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import functools
+import logging
+import operator
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum, StrEnum
 from typing import NamedTuple
@@ -234,6 +237,44 @@ def make_adder(amount):
         return number + amount
 
     return add
+
+
+LOGGER = logging.getLogger("edges")
+FIRST, COORDINATES = operator.itemgetter(0), operator.attrgetter("x", "y")
+AT_LEAST_ONE = functools.partial(max, 1, key=abs)
+
+
+@functools.cache
+def square(number):
+    return number * number
+
+
+@functools.cache
+def list_up_to(count):
+    return list(range(count))
+
+
+def iter_runs(items):
+    """Yield each item that differs from the one before it, up to a 0."""
+    last = None
+    for item in items:
+        if item == 0:
+            return
+        if item != last:
+            yield item
+        last = item
+
+
+def iter_both(first, second):
+    yield from first
+    yield from second
+
+
+def iter_growing(items):
+    so_far = []
+    for item in items:
+        so_far.append(item)
+        yield so_far
 
 
 def label(first, second):

@@ -18,6 +18,17 @@ ALWAYS_COMPILED = """
     getattr(Point(j), 'z', 9), getattr(Rank(j), 'major', 9), hasattr(Box(j), 'size'), hasattr(Rank(j), 'x')
     k = 1; a = sum(x * k for x in xs), all(x > k for x in xs), any(x == k for x in xs); k = 2; a
     list(iter_above(xs, j)), sum(iter_sums(xs, xs))
+    functools.reduce(operator.add, z, 0), functools.partial(max, j)(1), FIRST([j]), COORDINATES(Point(j))
+    list(itertools.islice(xs, 1, None)), list(itertools.accumulate(xs)), list(iter_runs(xs)), square(j)
+    heapq.heappush(xs, j); heapq.heappop(xs), heapq.nlargest(2, xs), sorted(xs, key=operator.neg)
+    LOGGER.debug('%s', xs), logging.info(f'{j}'), LOGGER.isEnabledFor(10) ¦ import math; math.gcd(j, 4)
+    try: d[j] += 1
+    ... except KeyError: d[j] = 1
+    ... finally: xs.append(j)
+    try: require(b); xs.append(1)
+    ... except Exception: raise
+    ... finally: xs.append(2)
+    with contextlib.suppress(IndexError): del xs[j]
 """
 
 

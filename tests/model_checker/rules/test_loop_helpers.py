@@ -10,6 +10,7 @@ from dscheck.checker.rules import system
 from dscheck.checker.rules.loop_helpers import as_comprehension
 
 REWRITTEN = {
+    "yield from xs": "return (_ITEM_ for _ITEM_ in xs)",
     "for m in xs:\n yield m + 1": "return (m + 1 for m in xs)",
     "'A docstring.'\nyield from (m for m in xs)": "return (m for m in xs)",
     "for m in xs:\n if m:\n  for k in m:\n   yield k": "return (k for m in xs if m for k in m)",
@@ -19,7 +20,7 @@ REWRITTEN = {
     ),
 }
 KEPT = [
-    "yield from xs",
+    "yield from (n := xs)",
     "n = 1\nfor m in xs:\n yield m + n",
     "for m in xs:\n yield m\n yield m",
     "for m in xs:\n yield m\nelse:\n yield 0",

@@ -22,7 +22,7 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from typing import Final
 
-from dscheck.common.generated_code import replace_fields
+from dscheck.common.generated_code import fill, replace_fields
 from dscheck.common.syntax import list_bound_names, list_parameters
 
 _DEPEND_ON_FRAME: Final = frozenset(("super", "locals", "vars", "dir", "eval", "exec"))
@@ -39,6 +39,9 @@ def as_comprehension(function: ast.FunctionDef) -> ast.FunctionDef:
     match function.body[ast.get_docstring(function) is not None :]:
         case [ast.Expr(ast.YieldFrom(ast.GeneratorExp() as generator))]:
             result = generator
+        case [ast.Expr(ast.YieldFrom(iterable)) as statement]:
+            [loop] = fill("for _ITEM_ in ITEMS: yield _ITEM_", statement, ITEMS=iterable)
+            return _or_original(replace_fields(function, body=[loop]), function)
         case [ast.For() as loop]:
             if parts := _convert_loop(loop, _find_yielded):
                 result = ast.copy_location(ast.GeneratorExp(*parts), loop)
@@ -53,6 +56,11 @@ def as_comprehension(function: ast.FunctionDef) -> ast.FunctionDef:
     if result is None or not _is_movable(result, {*list_parameters(function), *_list_names(before)}):
         return function
     return replace_fields(function, body=[*before, ast.copy_location(ast.Return(result), result)])
+
+
+def _or_original(variant: ast.FunctionDef, original: ast.FunctionDef) -> ast.FunctionDef:
+    rewritten = as_comprehension(variant)
+    return original if rewritten is variant else rewritten
 
 
 def _find_yielded(node: ast.expr) -> ast.expr | None:

@@ -189,6 +189,7 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
         "isclose isfinite isinf isnan": Behavior(bool),
         "acos asin atan atan2 cbrt copysign cos degrees exp exp2 expm1 fabs fmod hypot": Behavior(float),
         "ldexp log log10 log1p log2 pow radians remainder sin sqrt tan tanh": Behavior(float),
+        "acosh asinh atanh cosh erf erfc gamma lgamma nextafter sinh ulp": Behavior(float),
         "fsum": Behavior(float, _FIRST, Order.WITH_OPTIONS),
         "prod": Behavior(Any, _FIRST, Order.WITH_OPTIONS),
     },

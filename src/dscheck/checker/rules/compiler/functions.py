@@ -9,14 +9,14 @@ from __future__ import annotations
 import copy
 import dataclasses
 import itertools
-import math
 import operator
+import sys
 from abc import ABCMeta
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from enum import Enum, EnumType
-from fractions import Fraction
-from types import BuiltinFunctionType, GeneratorType, NoneType, UnionType
+from functools import _lru_cache_wrapper
+from types import GeneratorType, NoneType, UnionType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
@@ -29,7 +29,10 @@ from dscheck.checker.notation.processes import endings, generators, instances
 from dscheck.checker.notation.processes.declaration import find_test
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.tables import each
+from dscheck.checker.notation.values import SCALARS
+from dscheck.checker.rules.compiler import handlers, substitutes
 from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
+from dscheck.checker.rules.python_functions import find_behavior
 
 BUILTINS: Final[dict[Any, str]] = {
     abs: "Abs",
@@ -97,12 +100,20 @@ def _find_test(
     return find_test(position, getattr(owner, method), args)
 
 
-TRANSLATED: Final = (Model.is_majority, Node.reply, Node.broadcast, is_at)
+TRANSLATED: Final = (
+    Model.is_majority,
+    Node.reply,
+    Node.broadcast,
+    is_at,
+    handlers.lacks_key,
+    handlers.lacks_index,
+)
 """The functions of dscheck that are compiled like a model's, besides those of `TRANSLATED_MODULES`."""
 TRANSLATED_MODULES: Final = (
     generators.__name__,
     instances.__name__,
     endings.__name__,
+    substitutes.__name__,
     "dscheck.checker.rules.conjunctions.trees",
 )
 
@@ -221,36 +232,66 @@ _PURE_ON_ANY: Final = (
         _is_subclass,
         _lacks_attribute,
         super,
+        callable,
+        substitutes.is_logged,
     ),
     *(generators.find_reference, generators.find_resume, generators.find_iterator),
     *(generators.describe_site, instances.note_left, instances.find_position, _find_test),
 )
-_PURE_ON_DATA: Final = (
-    *(_operate, _call_method, _iterate, _measure, _find_magnitude, format_field),
-    *(ascii, bin, chr, divmod, float, format, hex, int, ord, pow, repr, round, str, Fraction),
-)
+_PURE_ON_DATA: Final = (_operate, _call_method, _iterate, _measure, _find_magnitude, format_field)
 
 
 def is_pure(function: Any) -> bool:
+    """Return whether a function may be a callout. `call_pure` then checks the arguments."""
     if isinstance(function, EnumType):
         return is_plain_enum(function)
-    is_of_math = isinstance(function, BuiltinFunctionType) and function.__self__ is math
-    return is_of_math or any(function is one for one in (*_PURE_ON_ANY, *_PURE_ON_DATA))
+    if any(function is one for one in (*_PURE_ON_ANY, *_PURE_ON_DATA, *substitutes.CALLOUTS)):
+        return True
+    behavior = find_behavior(function)
+    return _reads_logging(function) or (behavior is not None and behavior.is_pure and not behavior.is_lazy)
+
+
+def _reads_logging(function: Any) -> bool:
+    logging = sys.modules.get("logging")
+    return logging is not None and (function is logging.getLogger or function is logging.Logger.isEnabledFor)
 
 
 def call_pure(function: Any, arguments: list[Any], keywords: dict[str, Any]) -> Any:
     """Raises NotCompiled if the call raises, or if its result might differ next time."""
     if function is super and not isinstance(arguments[-1], Model | Node):
         raise NotCompiled("it calls super() on a record")
-    is_checked = not any(function is one for one in _PURE_ON_ANY)
-    if is_checked and not all(map(_is_data, (*arguments, *keywords.values()))):
-        raise NotCompiled("the operation is not compiled for such an object")
+    if not (any(function is one for one in _PURE_ON_ANY) or _reads_logging(function)):
+        _check_arguments(function, arguments, keywords)
     try:
-        return function(*arguments, **keywords)
+        result = function(*arguments, **keywords)
     except NotCompiled:
         raise
     except Exception as error:
         raise NotCompiled(f"it raises {type(error).__name__}") from None
+    if isinstance(function, _lru_cache_wrapper) and not _is_data((result,)):  # later calls would share it
+        raise NotCompiled("a cached function returns a mutable object")
+    if (function in substitutes.CALLOUTS or find_behavior(function)) and not _is_data(result):
+        raise NotCompiled("the result of a library's function is not compiled")
+    return result
+
+
+def _check_arguments(function: Any, arguments: list[Any], keywords: dict[str, Any]) -> None:
+    given = [*arguments, *keywords.values()]
+    if function in substitutes.CALLOUTS:
+        function, *given = given
+    if isinstance(function, _lru_cache_wrapper):  # it could read the variables of a node
+        is_allowed = all(map(_is_scalar_or_tuple, given))
+    else:
+        behavior = find_behavior(function)
+        is_allowed = all(map(_is_data, given)) and not (
+            behavior and behavior.calls and any(map(callable, given))
+        )
+    if not is_allowed:
+        raise NotCompiled("the operation is not compiled for such an object")
+
+
+def _is_scalar_or_tuple(value: Any) -> bool:
+    return all(map(_is_scalar_or_tuple, value)) if type(value) is tuple else type(value) in SCALARS
 
 
 def _is_data(value: Any) -> bool:

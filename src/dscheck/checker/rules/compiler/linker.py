@@ -15,7 +15,7 @@ import inspect
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableSequence, Sequence
 from enum import Enum
-from functools import cache, cached_property
+from functools import _lru_cache_wrapper, cache, cached_property
 from itertools import zip_longest
 from operator import sub
 from pathlib import Path
@@ -40,11 +40,12 @@ from dscheck.checker.notation.shapes import Part, ResizableShape, Shape
 from dscheck.checker.notation.type_calls import restore_builtin
 from dscheck.checker.notation.values import in_order
 from dscheck.checker.notation.variables import Variable
-from dscheck.checker.rules.compiler import functions, objects
+from dscheck.checker.rules.compiler import functions, objects, substitutes
 from dscheck.checker.rules.compiler.code import Function, Locations
 from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
 from dscheck.checker.rules.compiler.network import CompiledNetwork
 from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
+from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.direct.calls import returns_bool
 from dscheck.checker.rules.instances import STEPS, begin_step
 from dscheck.checker.rules.profiler import Fallback
@@ -146,7 +147,9 @@ class Linker:
             return functions.BUILTINS[function]
         if type(function) is NewType:
             return "Identity"
-        if functions.is_pure(function):
+        if substitute := substitutes.find_substitute(function):
+            return substitute if isinstance(substitute, Function) else self.find_callee(substitute)
+        if functions.is_pure(function) or self._is_pure_and_cached(function):
             return None
         if isinstance(function, type):
             return objects.lower_constructor(function)
@@ -163,6 +166,10 @@ class Linker:
                 return lower_function(function, self._locations)
         name = getattr(function, "__qualname__", type(function).__name__)
         raise NotCompiled(f"it calls {name}, which is not compiled")
+
+    def _is_pure_and_cached(self, function: Any) -> bool:
+        cached = function.__wrapped__ if isinstance(function, _lru_cache_wrapper) else None
+        return type(cached) is FunctionType and Purity(self._system.model).is_pure(cached)
 
     def call(self, packed: tuple[Any, ...]) -> Any:
         function, named, *arguments = packed

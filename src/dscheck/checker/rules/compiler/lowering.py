@@ -2,29 +2,35 @@
 
 A global or a variable of the function's closure becomes a constant. Whatever has no translation becomes the
 operation `Unsupported`, so that only the runs that reach it fall back. Any exception ends a compiled run, so
-`raise` is such a statement, and the handlers of a `try` are not needed.
+`raise` is such a statement.
 """
 
 from __future__ import annotations
 
 import ast
 import builtins
+import contextlib
 import inspect
+import sys
 from collections.abc import Sequence
-from types import FunctionType
+from types import FunctionType, ModuleType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
+from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.processes.generators import Unstarted, find_reference
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.type_calls import restore_builtin
 from dscheck.checker.rules.compiler.code import Function, Locations, Node, call, constant
 from dscheck.checker.rules.compiler.functions import format_field, is_at
+from dscheck.checker.rules.compiler.handlers import Handler, add_final, add_handlers, list_classes
 from dscheck.checker.rules.compiler.patterns import Pattern
 from dscheck.checker.rules.compiler.scopes import Comprehension, Scope
+from dscheck.checker.rules.compiler.substitutes import find_operation
 from dscheck.checker.rules.loop_helpers import as_comprehension
-from dscheck.common.generated_code import fill, redefine
+from dscheck.checker.rules.python_functions import find_behavior
+from dscheck.common.generated_code import fill, map_children, redefine
 from dscheck.common.syntax import find_definition, list_bound_names, list_parameters
 
 _MAX_NESTING: Final = 60
@@ -32,8 +38,6 @@ _MAX_NESTING: Final = 60
 _ASYNCHRONOUS: Final = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _UNTRANSLATED: Final = (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)
 """They change the meaning of a whole function."""
-_CONSUMERS: Final = (all, any, sum, min, max, sorted, list, tuple, set, frozenset)
-"""They keep no reference to their only argument."""
 _COMPREHENSIONS: Final = {
     ast.ListComp: "ListOf",
     ast.SetComp: "SetOf",
@@ -49,11 +53,41 @@ def lower_function(function: FunctionType, locations: Locations) -> Function:
     definition, class_name = _find_definition(function)
     if inspect.isgeneratorfunction(function):
         # The interpreter falls back if anything changes before the items of a generator are used.
-        rewritten = as_comprehension(definition) if isinstance(definition, ast.FunctionDef) else definition
-        if rewritten is definition:
-            raise NotCompiled(f"{function.__qualname__} is a generator with more than a loop and its tests")
-        definition = rewritten
+        if not isinstance(definition, ast.FunctionDef):
+            raise NotCompiled("a lambda is a generator")
+        rewritten = as_comprehension(definition)
+        definition = _collect_yielded(definition) if rewritten is definition else rewritten
     return _Lowering(function, class_name, locations).lower_function(definition, _list_defaults(function))
+
+
+def _collect_yielded(definition: ast.FunctionDef) -> ast.FunctionDef:
+    """Return a function whose generator expression lists the items of a generator function at once.
+
+    The generator could change an item after it has yielded it, so each must be hashable.
+    """
+
+    def convert(node: ast.AST) -> ast.AST | list[ast.stmt]:
+        match node:
+            case ast.Expr(ast.Yield(ast.expr() as item)):
+                return fill("_ITEMS_.append(ITEM); {_ITEMS_[-1]}", node, ITEM=item)
+            case ast.Expr(ast.YieldFrom(items)):
+                return fill("for _ITEM_ in ITEMS: _ITEMS_.append(_ITEM_); {_ITEM_}", node, ITEMS=items)
+            case ast.Return(None):
+                return fill("return _ITEMS_", node)
+            case ast.Return():
+                raise NotCompiled("a generator returns a value")
+        return node if isinstance(node, ast.FunctionDef) else map_children(node, convert)
+
+    names = ", ".join(list_parameters(definition))
+    template = f"""
+def _COLLECT_({names}):
+    _ITEMS_ = []
+    BODY
+    return _ITEMS_
+return (_ITEM_ for _ITEM_ in _COLLECT_({names}))
+"""
+    body = fill(template, definition, BODY=map_children(definition, convert).body)
+    return redefine(definition, definition.args, body)
 
 
 def lower_generator_call(function: FunctionType, locations: Locations) -> Function:
@@ -178,8 +212,15 @@ class _Lowering:
             case ast.Assert(test=test) if __debug__:
                 failed = Node("Unsupported", (), "an assertion fails", self._locate(node))
                 return Node("If", [self._lower(test), Node("Block"), failed])
-            case ast.Try(body=body, orelse=otherwise, finalbody=[]):
-                return Node("Block", [Node("Try", [block(body)]), block(otherwise)])
+            case ast.Try():
+                return self._lower_try(node)
+            case ast.With(items=[ast.withitem(ast.Call(manager, arguments, []), None)], body=body) if (
+                self._lower(manager).argument is contextlib.suppress
+            ):
+                handler = Handler(list_classes(self._lower_all(arguments)), Node("Block"))
+                return add_handlers(block(body), [handler], Node("Block"), self._scope)
+            case ast.Import(names=names) | ast.ImportFrom(names=names, level=0):
+                return Node("Block", [self._lower_import(node, alias) for alias in names])
             case ast.Match():
                 return self._lower_match(node)
             case ast.FunctionDef(name=name, decorator_list=[]):
@@ -187,6 +228,31 @@ class _Lowering:
             case ast.Raise():
                 raise NotCompiled("it raises an exception")
         raise NotCompiled(f"this `{type(node).__name__.lower()}` statement is not compiled")
+
+    def _lower_try(self, node: ast.Try) -> Node:
+        result = self._lower_block(node.body)
+        if node.handlers:
+            handlers = [
+                Handler(
+                    list_classes([self._lower(one.type)]) if one.type else (BaseException,),
+                    None if one.name else self._lower_block(one.body),
+                )
+                for one in node.handlers
+            ]
+            result = add_handlers(result, handlers, self._lower_block(node.orelse), self._scope)
+        return add_final(result, self._lower_block(node.finalbody), self._scope) if node.finalbody else result
+
+    def _lower_import(self, node: ast.Import | ast.ImportFrom, alias: ast.alias) -> Node:
+        """A tracked run has loaded the module, unless this is the first run to get there."""
+        name = alias.name if isinstance(node, ast.Import) else node.module or ""
+        value: Any = sys.modules.get(name) if is_standard(name) and "." not in name else None
+        if isinstance(node, ast.ImportFrom):
+            value = getattr(value, "__dict__", {}).get(alias.name)
+        if value is None:
+            raise NotCompiled("this `import` statement is not compiled")
+        return Node(
+            "Assign", [constant(value), self._scope.write(self._check_name(alias.asname or alias.name))]
+        )
 
     def _find_set_attribute(self, function: ast.Name, name: ast.Name) -> str:
         """For a call of `setattr` with a constant name, return that name."""
@@ -243,7 +309,7 @@ class _Lowering:
             case ast.Name(id=name):
                 return self._read_name(name)
             case ast.Attribute(value=owner, attr=name):
-                return Node("Attribute", [self._lower(owner)], self._check_name(name))
+                return _get_attribute(self._lower(owner), self._check_name(name))
             case ast.Subscript(value=holder, slice=ast.Slice(lower=start, upper=stop, step=step)):
                 return Node("Slice", lower_all([holder, start, stop, step]))
             case ast.Subscript(value=holder, slice=index):
@@ -361,12 +427,12 @@ class _Lowering:
             raise NotCompiled(
                 "it passes *arguments before a computed keyword"
             )  # CPython may unpack them later
-        dropped: list[ast.expr] = []  # the functions that the callee neither keeps nor returns
-        if any(known is one for one in (map, filter, before)):
-            dropped = node.args[:1]
-        elif any(known is one for one in (min, max, sorted)):
-            dropped = [one.value for one in node.keywords if one.arg == "key"]
-        is_consumer = len(node.args) == 1 and any(known is one for one in _CONSUMERS)
+        behavior = find_behavior(known)
+        # The engine calls these at once, also for a lazy function, and keeps none of them.
+        called = (0,) if known is before else behavior.calls if behavior else ()
+        dropped = [one for position, one in enumerate(node.args) if position in called and not has_star]
+        dropped += [one.value for one in node.keywords if one.arg in called]
+        is_consumer = len(node.args) == 1 and behavior is not None and behavior.consumes_first
 
         def lower(argument: ast.expr) -> Node:
             if argument in dropped and isinstance(argument, ast.Lambda):
@@ -380,6 +446,9 @@ class _Lowering:
             arguments.append(Node("Keyword", [lower(one.value)], one.arg and self._check_name(one.arg)))
         if function.op == "Attribute":
             return Node("CallMethod", [*function.children, *arguments], function.argument)
+        if not (has_star or node.keywords) and (operation := find_operation(known)):
+            if operation[1] == len(arguments):
+                return Node(operation[0], arguments)
         return Node("Call", [function, *arguments]) if known is None else call(known, *arguments)
 
     def _lower_super(self) -> Node:
@@ -388,6 +457,14 @@ class _Lowering:
         if not (is_in_method and code.co_argcount and "__class__" in self._closure):
             raise NotCompiled("it calls super() outside a method")
         return call(super, self._read_name("__class__"), self._read_name(code.co_varnames[0]))
+
+
+def _get_attribute(owner: Node, name: str) -> Node:
+    """A function of a standard module becomes a constant, like one that is imported by name."""
+    module = owner.argument if owner.op == "Constant" else None
+    if type(module) is ModuleType and is_standard(module.__name__) and callable(vars(module).get(name)):
+        return constant(restore_builtin(vars(module)[name]))
+    return Node("Attribute", [owner], name)
 
 
 def _name_operator(op: ast.AST) -> str:
