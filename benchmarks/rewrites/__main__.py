@@ -28,7 +28,7 @@ def _describe(comparison: Comparison) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(
         prog="python -m benchmarks.rewrites",
-        description="Rewrite models in harmless ways, and list the pairs that cost more or add an assumption.",
+        description="Rewrite models in harmless ways, and list the cliffs.",
     )
     parser.add_argument("--only", default="", metavar="REGEX", help="select pairs by `model/rewrite`")
     parser.add_argument("--all", action="store_true", help="list every pair, and not only the cliffs")

@@ -157,8 +157,8 @@ def constructor_for_comprehension(node: Any, _: Place) -> str | None:
 def generator_in_local(node: Any, place: Place) -> str | None:
     match node:
         case ast.Return(call) | ast.Assign(_, call) | ast.Expr(ast.Call(ast.Name("require"), [call])):
-            if call and _is_call(call, *_CONSUMERS) and isinstance(call, ast.Call) and call.args:
-                if isinstance(generator := call.args[0], ast.GeneratorExp):
+            match call:
+                case ast.Call(ast.Name(name), [ast.GeneratorExp() as generator, *_]) if name in _CONSUMERS:
                     call.args[0] = ast.Name(place.fresh)
                     return f"{place.fresh} = {show(generator)}\n{show(node)}"
     return None

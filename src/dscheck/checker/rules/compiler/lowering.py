@@ -446,9 +446,9 @@ class _Lowering:
             arguments.append(Node("Keyword", [lower(one.value)], one.arg and self._check_name(one.arg)))
         if function.op == "Attribute":
             return Node("CallMethod", [*function.children, *arguments], function.argument)
-        if not (has_star or node.keywords) and (operation := find_operation(known)):
-            if operation[1] == len(arguments):
-                return Node(operation[0], arguments)
+        operation = None if has_star or node.keywords else find_operation(known)
+        if operation is not None and operation[1] == len(arguments):
+            return Node(operation[0], arguments)
         return Node("Call", [function, *arguments]) if known is None else call(known, *arguments)
 
     def _lower_super(self) -> Node:

@@ -19,11 +19,31 @@ from dscheck.checker.rules.python_functions import Effect, list_rows
 _ABSENT: Final = object()
 
 _OPERATORS: Final = {
-    "eq": "Eq", "ne": "NotEq", "lt": "Lt", "le": "LtE", "gt": "Gt", "ge": "GtE", "is_": "Is",
-    "is_not": "IsNot", "add": "Add", "sub": "Sub", "mul": "Mult", "truediv": "Div", "mod": "Mod",
-    "floordiv": "FloorDiv", "pow": "Pow", "lshift": "LShift", "rshift": "RShift", "getitem": "Item",
-    "or_": "BitOr", "xor": "BitXor", "and_": "BitAnd",
-    "not_": "Not", "neg": "USub", "pos": "UAdd", "invert": "Invert",
+    "eq": "Eq",
+    "ne": "NotEq",
+    "lt": "Lt",
+    "le": "LtE",
+    "gt": "Gt",
+    "ge": "GtE",
+    "is_": "Is",
+    "is_not": "IsNot",
+    "add": "Add",
+    "sub": "Sub",
+    "mul": "Mult",
+    "truediv": "Div",
+    "mod": "Mod",
+    "floordiv": "FloorDiv",
+    "pow": "Pow",
+    "lshift": "LShift",
+    "rshift": "RShift",
+    "getitem": "Item",
+    "or_": "BitOr",
+    "xor": "BitXor",
+    "and_": "BitAnd",
+    "not_": "Not",
+    "neg": "USub",
+    "pos": "UAdd",
+    "invert": "Invert",
 }
 """The engine's operation for each of these functions of `operator`."""
 _UNARY: Final = ("Not", "USub", "UAdd", "Invert")
