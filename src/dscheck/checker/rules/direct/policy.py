@@ -71,10 +71,9 @@ _DIRECT_RUNS_PER_UNIT: Final = 32
 """The allowance also grows by 1 with this many direct runs. So a few of the uncovered states get a tracked
 run, and those are most likely to have the footprints that are needed most often.
 """
-_UNITS_PER_REPEAT: Final = 2
-"""A *repeat* is a direct run that the engine answers from its memo, since an earlier state had the same
-values in all variables that the method read. A footprint would have served both, and a repeat still costs
-about one unit. So if repeats cost more than tracking the other runs would have, each earns this much.
+_REUSES_PER_UNIT: Final = 2
+"""A direct run that is not compiled costs at least one unit, so it earns one if the method has shown reuse.
+It must have this many reuses for each such unit; see `Method.count_reuses`.
 """
 _SLOWDOWN: Final = 8
 """The allowance grows this much slower while more than half of the method's evaluations are direct."""
@@ -98,6 +97,7 @@ footprints would then be slow.
 class Method:
     name: str
     is_eligible: bool
+    is_step: bool
     needs_observation: bool
     """Whether it is no step, and its tracked runs have read nothing so far.
 
@@ -117,7 +117,7 @@ class Method:
     compiled_runs: int = 0
     """Those of the direct runs that CPython has not made."""
     python_calls: int = 0
-    """How often the other direct runs have called the method. The rest of them were repeats."""
+    """How often the other direct runs have called the method, instead of using the engine's memo."""
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
     last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
     _estimate: tuple[int, float] = (0, inf)
@@ -126,10 +126,16 @@ class Method:
     def is_compiled(self) -> bool:
         return 2 * self.compiled_runs > self.direct_runs
 
-    def count_costly_repeats(self) -> int:
-        """Return the number of its repeats; 0 unless tracked runs would have been cheaper."""
-        repeats = self.direct_runs - self.compiled_runs - self.python_calls
-        return repeats if repeats * self.tracked_runs > self.python_calls * self.tracked_cost else 0
+    def count_reuses(self, states: int) -> int:
+        """Return how many evaluations have reused an earlier run.
+
+        The engine's memo answers a direct run if an earlier state had the same values in all variables that
+        the method read, and so the same footprint. The footprints of a step do not count, since that of a
+        failed guard says nothing about the others.
+        """
+        from_memo = max(self.direct_runs - self.compiled_runs - self.python_calls, 0)
+        from_footprints = max(states * len(self.trees) - self.direct_runs - self.tracked_runs, 0)
+        return from_memo if self.is_step else from_memo + from_footprints
 
     def forget_footprints(self) -> None:
         """Give it a new allowance, since its trees begin again."""
@@ -202,8 +208,9 @@ class Policy:
             name = instance.method
             if name not in self.methods:
                 is_eligible = _is_eligible(instance, self.mode == "on" or self.is_for_walks)
+                is_step = instance.kind in STEPS
                 self.methods[name] = Method(
-                    instance.name, is_eligible, needs_observation=instance.kind not in STEPS
+                    instance.name, is_eligible, is_step, needs_observation=not is_step
                 )
             method = self.methods[name]
             self._method_of.append(method)
@@ -277,8 +284,9 @@ class Policy:
         if method.chooses_members:
             speedup = 1
         earned //= speedup**2 if self.is_for_walks else speedup
-        if not self.is_for_walks:
-            earned += _UNITS_PER_REPEAT * _round_down(method.count_costly_repeats())
+        if not (self.is_for_walks or method.is_compiled):
+            uncompiled = method.direct_runs - method.compiled_runs
+            earned += _round_down(min(uncompiled, method.count_reuses(states) // _REUSES_PER_UNIT))
         if self.is_for_walks and speedup > 1:
             earned = min(earned, _MAX_EARNED_IN_WALKS)
         if self.is_for_walks and not method.direct_runs:
