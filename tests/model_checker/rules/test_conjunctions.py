@@ -1,10 +1,14 @@
 """An invariant that is checked part by part has the result of the user's method."""
 
 import collections
+import contextlib
+import heapq
+import itertools
+import operator
 
 import pytest
 
-from dscheck import Model, Node, Verdict, action, always, explore, require, var
+from dscheck import Model, Node, Verdict, action, always, explore, param, require, var
 from dscheck.checker.rules import system
 
 
@@ -43,6 +47,68 @@ def test_each_conjunct_has_its_own_footprints(symmetry):
 
     result = explore(Checked(), symmetry=symmetry, audit="all")
     assert (result.states, result.python_calls) == (256, 3 * 4 * 4 + 1)
+
+
+class Forms(Workers):
+    limit: int = param(4)
+
+    @always
+    def by_map(self):
+        return all(map(lambda w: w.jobs < self.limit, itertools.chain(self.workers)))  # noqa: C417
+
+    @always
+    def by_filter(self):
+        return all(w.jobs < self.limit for w in filter(lambda w: w.jobs, self.workers))
+
+    @always
+    def by_getter(self):
+        return not any(map(lambda w: w.jobs >= self.limit, self.workers)) and all(  # noqa: C417
+            map(operator.attrgetter("name"), self.workers)
+        )
+
+    @always
+    def by_local(self):
+        tests = (w.jobs < self.limit for w in itertools.islice(self.workers, None))
+        result = all(tests)
+        return result  # noqa: RET504
+
+    @always
+    def after_prelude(self):
+        sizes = [2, 1]
+        heapq.heapify(sizes)
+        return self.are_below(self.limit)
+
+    @always
+    def in_try(self):
+        try:
+            with contextlib.suppress(KeyError):
+                return self.are_below(self.limit)
+        except ZeroDivisionError:
+            return False
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["by_map", "by_filter", "by_getter", "by_local", "after_prelude", "in_try"])
+def test_other_forms_of_a_conjunction_are_split(name):
+    result = explore(Forms(), properties=[name], symmetry="off")
+    assert (result.states, result.verdict) == (256, Verdict.HOLDS)
+    assert result.python_calls < 60
+    assert explore(Forms(limit=3), properties=[name], symmetry="off").verdict is Verdict.VIOLATED
+
+
+def test_an_error_in_a_selection_is_not_skipped():
+    class Dividing(Model):
+        members: set = var({1})
+
+        @action
+        def add(self, member: range(3)):
+            self.members.add(member)
+
+        @always
+        def are_small(self):
+            return all(m < 5 for m in filter(lambda m: 1 // m, self.members) if m > 0)
+
+    assert explore(Dividing()).verdict is Verdict.INVALID
 
 
 @pytest.mark.slow

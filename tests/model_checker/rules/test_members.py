@@ -1,7 +1,9 @@
 """An action that chooses from a collection, or an invariant over one, runs once for each member."""
 
+import itertools
 import json
 from contextlib import suppress
+from functools import partial
 
 import pytest
 
@@ -55,6 +57,39 @@ def test_runs_grow_with_the_members_and_not_their_subsets(size):
     # One run for each member and one for none, after those in the initial state as the method was written.
     assert count_runs(result, "finish") == size + 1 + size
     assert count_runs(result, "are_known") == size + 1 + 1
+
+
+class InTry(Jobs):
+    @action
+    def finish(self):
+        try:
+            self.queued.remove(choose(self.queued))
+        except ZeroDivisionError:
+            self.queued.clear()
+
+
+class ThroughLibraries(Jobs):
+    @action
+    def finish(self):
+        known = list(itertools.filterfalse(lambda job: job < 0, itertools.chain(self.queued)))
+        job = choose(known)
+        self.queued.remove(job)
+
+
+class ThroughPartial(Jobs):
+    @action
+    def finish(self):
+        self.queued.remove(choose(partial(self.list_above, -1)()))
+
+    def list_above(self, limit):
+        found = [job for job in self.queued if job > limit]
+        return found  # noqa: RET504
+
+
+@pytest.mark.parametrize("cls", [InTry, ThroughLibraries, ThroughPartial])
+def test_other_forms_of_a_choice_are_narrowed(cls):
+    result = explore(cls(size=6), **TRACKED)
+    assert (result.states, result.transitions, count_runs(result, "finish")) == (64, 6 * 32, 6 + 1 + 6)
 
 
 def test_an_action_of_a_node_is_narrowed_whatever_the_special_methods_of_the_model_do():

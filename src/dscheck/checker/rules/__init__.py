@@ -36,6 +36,7 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     conjunctions/       checks a costly invariant part by part
     members/            gives each member of a collection its own footprints
     variants.py         copies of a function with another body, for those two
+    plain_forms.py      rewrites other idioms of pure code, such as `map` with a lambda
     loop_helpers.py     rewrites a helper with a simple loop as a comprehension
     python_functions.py what the functions of Python do with their arguments
     direct/             direct runs, for methods whose footprints are rarely reused

@@ -47,7 +47,8 @@ class Definition:
 
     def compile(self, body: list[ast.stmt]) -> FunctionType:
         # A name stays local even without its assignments, so that reading it raises.
-        declared = [one for name in self.locals for one in fill("NAME: None", self.node, NAME=name)]
+        unbound = sorted({*self.locals} - {*list_parameters(self.node), *list_bound_names(body)})
+        declared = [one for name in unbound for one in fill("NAME: None", self.node, NAME=name)]
         node, original = replace_fields(self.node, body=[*declared, *body]), self.function
         code = compile_function(node, original.__code__, self._class_name)
         register_definition(code, node, self._class_name, original.__code__)

@@ -14,6 +14,7 @@ from dscheck.checker.notation.run import running
 from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.conjunctions.splitting import MAX_CONJUNCTS, Context, Found, Splitter
 from dscheck.checker.rules.instances import CONJUNCT, ConjunctOf, Instance
+from dscheck.checker.rules.plain_forms import simplify_body
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import Observation, Observe, State, View
@@ -28,13 +29,13 @@ if TYPE_CHECKING:
 def list_conjuncts(system: CompiledModel, trees: Sequence[int], state: State) -> list[Instance]:
     """Split all instances of an invariant. Return nothing if that saves little in this state."""
     function = system.instances[trees[0]].source
-    if type(function) is not FunctionType or not Purity(system.model).is_pure(function):
+    if type(function) is not FunctionType or (plain := _simplify_if_pure(system, function)) is None:
         return []
     conjuncts: list[Instance] = []
     read_before = read_by_largest = 0
     for tree in trees:
         whole = system.instances[tree]
-        splitter = Splitter(Definition(function), partial(_run_trial, system, whole, state))
+        splitter = Splitter(Definition(plain), partial(_run_trial, system, whole, state))
         parts = list(islice(splitter.split(Context(lambda one: cast(FunctionType, one))), MAX_CONJUNCTS + 1))
         if len(conjuncts) + len(parts) > MAX_CONJUNCTS:
             return []
@@ -55,6 +56,12 @@ def list_conjuncts(system: CompiledModel, trees: Sequence[int], state: State) ->
                 )
             )
     return conjuncts if read_by_largest < read_before else []
+
+
+def _simplify_if_pure(system: CompiledModel, function: FunctionType) -> FunctionType | None:
+    if (definition := Definition.find(function)) is not None:
+        function = definition.compile(simplify_body(definition))
+    return function if Purity(system.model).is_pure(function) else None
 
 
 def _join(part: FunctionType, whole: FunctionType) -> Callable[..., Any]:

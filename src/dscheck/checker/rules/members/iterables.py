@@ -88,6 +88,13 @@ def reject_iterators(*values: object) -> None:
         run.needs_all_members = True
 
 
+def reject_exception() -> None:
+    """Note an exception that the model may catch. It would hide the options of the other members."""
+    run = current_run()
+    if isinstance(run, TrackedRun) and run.has_chosen_member:
+        run.needs_all_members = True
+
+
 def _may_hold_iterator(value: object) -> bool:
     return not (issubclass(type(value), Proxy) or is_code(value) or is_value(value))
 

@@ -18,6 +18,7 @@ from typing import Any
 
 from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.checker.rules.members.iterables import Sorter, narrow, narrow_difference
+from dscheck.checker.rules.plain_forms import Simplifier
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.generated_code import fill_expression, map_children, replace_fields
 
@@ -90,7 +91,8 @@ class Narrower:
                 return replace_fields(node, value=self.narrow(node.value, definition))
             return node if isinstance(node, ast.FunctionDef) else map_children(node, convert)
 
-        return map_children(as_comprehension(definition.node), convert).body
+        plain: ast.FunctionDef = Simplifier(definition).convert(as_comprehension(definition.node))
+        return map_children(plain, convert).body
 
 
 def _wrap(node: ast.expr) -> ast.expr:

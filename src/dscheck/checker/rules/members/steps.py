@@ -12,24 +12,25 @@ from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.precision import CannotSplit
 from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.instances import action_step
-from dscheck.checker.rules.members.iterables import reject_iterators
+from dscheck.checker.rules.members.iterables import reject_exception, reject_iterators
 from dscheck.checker.rules.members.narrowing import Narrower, Variants
+from dscheck.checker.rules.plain_forms import Simplifier
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.variants import Definition
-from dscheck.common.generated_code import fill_expression, map_children
+from dscheck.common.generated_code import fill, fill_expression, map_children, replace_fields
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
 
 _MAX_TRIAL_RUNS: Final = 4
 _HANDLERS: Final = (ast.Try, ast.TryStar, ast.With)
-"""These stay as they are, since they might catch an exception that only another member causes."""
+"""These might catch an exception that only another member causes, so one in their body ends the narrowing."""
 _SCOPES: Final = (
     *(ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda),
     *(ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp),
 )
-"""So do these, which have other locals."""
+"""These stay as they are, since they have other locals."""
 
 
 class ActionNarrower:
@@ -87,12 +88,20 @@ class ActionNarrower:
         if "choose" not in self._model.layout.code.calls.reach(function.__code__.co_names):
             return None
         options = _list_options(definition)
+        simplifier = Simplifier(definition)
 
         def convert(node: ast.AST) -> ast.AST:
-            if isinstance(node, ast.expr) and node in options and self._may_narrow(node, definition):
-                return self._narrow_options(node, definition)
-            if isinstance(node, _HANDLERS + _SCOPES):
+            if isinstance(node, ast.expr) and node in options:
+                plain = simplifier.convert(node)
+                if self._may_narrow(plain, definition):
+                    return self._narrow_options(plain, definition)
+            if isinstance(node, _SCOPES):
                 return node
+            if isinstance(node, _HANDLERS):
+                template = "try: BODY\nexcept ERROR: REJECT(); raise"
+                body = [convert(statement) for statement in node.body]
+                watched = fill(template, node, BODY=body, ERROR=Exception, REJECT=reject_exception)
+                return replace_fields(node, body=watched)
             node = map_children(node, convert)
             return (
                 self._variants.redirect(node)
