@@ -9,7 +9,7 @@ This module decides how much they walk, by the work of forecast.py. `paused_walk
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from math import inf
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules import phases
 from dscheck.checker.search.diagnostics.profile import Counters
-from dscheck.checker.search.forecast import estimate_work, forecast_states, is_growing
+from dscheck.checker.search.forecast import Work, estimate_work, forecast_states, is_growing
 from dscheck.checker.search.request import UNLIMITED_WALKS
 from dscheck.common.limits import enforce_limits
 from dscheck.common.phases import Phase
@@ -39,6 +39,7 @@ _MAX_MULTIPLE: Final = 6
 """However large the forecast, the walks get at most this multiple of the search's work so far."""
 MIN_WORK: Final = 0.7
 """Walks first have to compile the model, so a smaller share is not worth starting them."""
+_TRIAL_WORK: Final = 0.1
 _WORK_BEYOND_DEPTH: Final = 0.5
 _SHARE_BEYOND_DEPTH: Final = 0.5
 """After a search to a depth, the walks get the lesser of these two, if that exceeds their usual share."""
@@ -90,10 +91,10 @@ class AutoWalks:
         """
         request, levels, work = self._request, report.stored[:-1], estimate_work(system, report)
         if is_growing(levels):
-            depth = min(request.depth or inf, self._walks.longest_run if self._walks else inf)
-            states = min(forecast_states(levels, depth) / reduction, request.states or inf)
-            allowed = min(SHARE * max(work.total, states * work.per_state), _MAX_MULTIPLE * work.total)
-            if allowed >= MIN_WORK:
+            # The forecast is far too high if all runs end after a few more steps. A few walks show that.
+            if self._walks is None and self._allow(levels, work, reduction) >= MIN_WORK:
+                self._walk(system, report, min(_TRIAL_WORK, MIN_WORK))
+            if (allowed := self._allow(levels, work, reduction)) >= MIN_WORK:
                 self._walk(system, report, allowed)
         if (violation := self.violation) is None:
             return True
@@ -106,6 +107,12 @@ class AutoWalks:
             and states * report.bytes / stored <= (request.memory or inf)
             and (states - stored) * work.per_state <= (MAX_WORK_FOR_SHORTEST if seconds is None else seconds)
         )
+
+    def _allow(self, levels: Sequence[int], work: Work, reduction: int) -> float:
+        """Return the work that all walks so far may have taken."""
+        depth = min(self._request.depth or inf, self._walks.longest_run if self._walks else inf)
+        states = min(forecast_states(levels, depth) / reduction, self._request.states or inf)
+        return min(SHARE * max(work.total, states * work.per_state), _MAX_MULTIPLE * work.total)
 
     def _walk(self, system: System, report: Report, total_work: float) -> None:
         names = ("states", "transitions", "depth", "frontier", "bytes")

@@ -37,7 +37,7 @@ from dscheck.common.generated_code import compile_function
 from dscheck.common.syntax import Function, find_definition, is_generated
 from dscheck.common.user_frames import is_service_file
 
-_FUNCTION_WORK: Final = 2e-3
+_FUNCTION_WORK: Final = 3e-3
 _SITE_METHODS: Final = {Order.NEVER: "", Order.IN_EFFECTS: "iterate_in_step", Order.IN_RESULT: "iterate"}
 _UNCHANGED: Final = (ast.Name, ast.Constant, ast.expr_context, ast.pattern)
 _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {

@@ -24,6 +24,12 @@ def find_unreached_positions(system: System, store: StateStore) -> Iterator[str]
             yield f"at({name!r}, ...) is false in every state: no instance of {process.name} gets there"
 
 
+def list_known_values(system: System) -> Iterator[tuple[Process, Paused]]:
+    """Yield the reached values of all processes, and perhaps others. This needs no scan of the states."""
+    for place, process in system.model.layout.processes.places.items():
+        yield from ((process, unpack(value)) for value in system.encoding.slots[place].values)
+
+
 def list_reached_values(
     system: System, store: StateStore, processes: Collection[Process]
 ) -> Iterator[tuple[Process, Paused]]:

@@ -6,7 +6,7 @@ A *location* is the position of a process and the sites of its running helpers, 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
@@ -22,7 +22,9 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound=Hashable)
 
 MAX_STATES: Final = 20_000
-"""A larger graph is not built, since Python would take much longer for it than the search."""
+"""A larger graph is not built, even on request."""
+_STATE_WORK: Final = 6e-6
+_TRANSITION_WORK: Final = 3e-6
 
 Location = tuple[tuple[tuple[str, ...], Position], ...]
 """That of each task; empty once the process is done."""
@@ -51,6 +53,11 @@ def find_reachable(starts: Iterable[T], edges: Mapping[T, Iterable[T]]) -> set[T
 def create_projection(slots: Collection[int]) -> Callable[[State], Hashable]:
     """Return a function that gets the values of these slots from a state."""
     return itemgetter(*sorted(slots)) if slots else lambda _: ()
+
+
+def estimate_work(states: int, transitions: int) -> float:
+    """Return the work of building and analysing a graph; see rules/audits/allowance.py."""
+    return _STATE_WORK * states + _TRANSITION_WORK * transitions
 
 
 class ProcessGraph:
@@ -84,8 +91,9 @@ class ProcessGraph:
                 self.terminal.add(source)
             for tree, _, target in steps:
                 self._predecessors[target].append(source)
-                if places := owners.get(tree):
-                    self._add_move(places, Move(source, target, shared[source] != shared[target]))
+                places = owners.get(tree, ())
+                for place in self._select_moved(places, source, target) if len(places) > 1 else places:
+                    self.moves[place].append(Move(source, target, shared[source] != shared[target]))
 
     def _number_shared_data(self) -> list[int]:
         """Give two states the same number if they agree in all but the processes and the faults."""
@@ -102,16 +110,17 @@ class ProcessGraph:
             if process in processes and (is_receiver or place.arguments == instance.args):
                 yield place
 
-    def _add_move(self, owners: list[ProcessPlace], move: Move) -> None:
-        if len(owners) > 1:
-            before, after = self.states[move.source], self.states[move.target]
-            owners = [one for one in owners if before[self.slots[one]] != after[self.slots[one]]] or owners
-        for place in owners:
-            self.moves[place].append(move)
+    def _select_moved(
+        self, owners: Sequence[ProcessPlace], source: int, target: int
+    ) -> Sequence[ProcessPlace]:
+        before, after = self.states[source], self.states[target]
+        return [one for one in owners if before[self.slots[one]] != after[self.slots[one]]] or owners
 
     def sends(self, move: Move) -> bool:
+        if not (move.has_effect and self._message_slots):
+            return False
         before, after = self.states[move.source], self.states[move.target]
-        return move.has_effect and any(after[slot] and not before[slot] for slot in self._message_slots)
+        return any(after[slot] and not before[slot] for slot in self._message_slots)
 
     def list_codes(self, place: ProcessPlace) -> list[int]:
         """Return the code of an instance's value in each state."""

@@ -18,7 +18,8 @@ from dscheck.checker.notation.processes.positions import Paused, Stack
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.lint.idleness import Idleness
 from dscheck.checker.search.lint.methods import quote
-from dscheck.checker.search.lint.positions import list_reached_values
+from dscheck.checker.search.lint.positions import list_known_values, list_reached_values
+from dscheck.checker.search.lint.process_graph import ProcessGraph, estimate_work
 from dscheck.common.option_names import format_option
 from dscheck.common.syntax import list_syntax
 
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
-    from dscheck.checker.search.lint.process_graph import ProcessGraph
     from dscheck.checker.search.symbolic.report import SymbolicReport
 
 _MAX_NAMED: Final = 4
@@ -47,7 +47,10 @@ def find_stuck_processes(
         for warning, stuck in _warn_of_runs(system, store, report, build_graph):
             explained.update(stack.identify() for paused in stuck for stack in paused.list_stacks())
             yield warning
-    if report.stop == "exhausted" and not report.pruned and not (has_own_ends and report.ended != 0):
+    is_complete = (
+        report.stop == "exhausted" and not report.pruned and not (has_own_ends and report.ended != 0)
+    )
+    if is_complete and any(_is_unexplained(*value, explained) for value in list_known_values(system)):
         for process, paused in list_reached_values(system, store, list(processes)):
             yield from _warn_of_position(process, paused, explained)
 
@@ -68,11 +71,22 @@ def _warn_of_runs(
             yield _Warning(f"a walk ends while a process still waits. {_advise()}")
         return
     state = _find_suspect_state(system, store, report)
-    reached = list_reached_values(system, store, list(system.model.layout.processes))
-    if build_graph and any(is_in_loop(paused) for _, paused in reached) and (graph := build_graph()):
+    # The graph may show that a suspect is only idle, so the allowance limits only the search for polling.
+    is_worthwhile = state is not None or _is_graph_affordable(system, report)
+    if build_graph and is_worthwhile and _may_poll(system, store) and (graph := build_graph()):
         yield from _warn_from_graph(graph)
     elif state is not None:
         yield _warn_of_end(system, state, _list_stuck(system, state))
+
+
+def _is_graph_affordable(system: System, report: Report | SymbolicReport) -> bool:
+    """Compare it with the whole allowance, so that a warning does not depend on what the audits have left."""
+    return estimate_work(report.states, report.transitions or 0) <= system.allowance.total
+
+
+def _may_poll(system: System, store: StateStore) -> bool:
+    reached = list_reached_values(system, store, list(system.model.layout.processes))
+    return any(is_in_loop(paused) for _, paused in reached)
 
 
 def _find_suspect_state(system: System, store: StateStore, report: Report | SymbolicReport) -> State | None:
@@ -148,6 +162,10 @@ def _describe_all(system: System, state: State, stuck: dict[ProcessPlace, Paused
     if len(stuck) > _MAX_NAMED:
         texts.append(f"and {len(stuck) - _MAX_NAMED} more")
     return "; ".join(texts)
+
+
+def _is_unexplained(process: Process, paused: Paused, explained: set[tuple[str, ...]]) -> bool:
+    return any(_warn_of_position(process, paused, set(explained)))
 
 
 def _warn_of_position(process: Process, paused: Paused, explained: set[tuple[str, ...]]) -> Iterator[str]:

@@ -40,10 +40,10 @@ from dscheck.common.errors import DscheckError
 if TYPE_CHECKING:
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
-_MAX_SCANNED_STATES: Final = 300_000
-"""At most this many stored states are scanned for the first step that leads to an excluded value."""
-_SMALL_SEARCH: Final[dict[str, Any]] = {"states": 5_000, "seconds": 2.0}
-"""Symbolic search and random walks store no paths, so a new search with these limits finds that step."""
+_SCAN_WORK: Final = 2e-6
+"""For each stored state that is scanned for the first step that leads to an excluded value."""
+_MAX_SEARCHED_STATES: Final = 5_000
+"""Symbolic search and random walks store no paths, so a new search of these many states finds that step."""
 
 
 class Subject(NamedTuple):
@@ -116,7 +116,11 @@ def _search_first_steps(original: System, subjects: Collection[Subject]) -> dict
     """Like `_describe_first_steps`, with a small new search."""
     system = System(original.model, properties=())
     search = Search(system.rules, system, system.initial)
-    stored = sum(search.breadth_first(**_SMALL_SEARCH).stored)
+    system.allowance = original.allowance
+    report = search.breadth_first(states=_MAX_SEARCHED_STATES, pause_states=2 * len(system.initial))
+    while report.is_paused and system.estimate_python_work() < system.allowance.total:
+        report = search.breadth_first(states=_MAX_SEARCHED_STATES, pause_states=2 * sum(report.stored))
+    stored = sum(report.stored)
     excluded_values = [value for value in _iter_excluded_values(system) if value.subject in subjects]
     return _describe_first_steps(system, search, stored, excluded_values)
 
@@ -129,7 +133,7 @@ def _describe_first_steps(
         by_slot.setdefault(value.slot, {})[value.number] = value
     texts: dict[Subject, str] = {}
     subject_count = len({value.subject for value in excluded})
-    for index in range(min(stored, _MAX_SCANNED_STATES)):
+    for index in range(int(min(stored, system.allowance.total / _SCAN_WORK))):
         state = search.state(index)
         for slot, by_number in by_slot.items():
             held = by_number.get(number_at(state, slot))

@@ -11,18 +11,20 @@ only two steps later. So `ViewAudit.find_doubt` makes four tests:
 3. That search must find no violation and no goal that the search with the view has missed.
 4. If that search ends, the model is small, and its liveness is checked without the view too.
 
-The tests are limited, so passing them proves nothing. The search without the view is called `unmerged`.
+The tests are limited, also by the allowance of all audits (rules/audits/allowance.py), so passing them
+proves nothing. The search without the view is called `unmerged`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator
-from itertools import chain, takewhile
+from itertools import takewhile
 from random import Random
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
+from dscheck.checker.rules.audits.allowance import Part, estimate_run
 from dscheck.checker.rules.instances import STEPS, UNFAIR
 from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.search.temporal.liveness import check_liveness
@@ -56,6 +58,8 @@ MAX_COMPARED_RUNS: Final = 5_000
 _MIN_COMPARED_STATES: Final = 100
 _THOROUGH_FACTOR: Final = 10
 """`--audit all` multiplies the limits by this, and compares every merged state."""
+_PART: Final = 0.75
+"""Of the allowance. Each test may take half of what is left of that."""
 _MAX_LISTED_VARIABLES: Final = 3
 _REMEDY: Final = "add what distinguishes them to the view"
 
@@ -69,6 +73,7 @@ class ViewAudit:
         self._factor = _THOROUGH_FACTOR if request.audit == "all" else 1
         self._needs_fairness = bool(system.trees(*NEED_FAIRNESS))
         self._has_formulas = bool(system.trees(TEMPORAL))
+        self._work = system.allowance.take(_PART)
         self._reached_limit = ""
         """`time` or `memory`, if that limit has ended a search without the view."""
 
@@ -91,7 +96,7 @@ class ViewAudit:
         random = Random(self._request.seed)
         merged = random.sample(merged, len(merged))
         sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
-        if doubt := self._compare_all(map(self._search.state, sample)):  # test 1
+        if doubt := self._compare_all(map(self._search.state, sample), self._work.take(0.5)):  # test 1
             return doubt
         # Test 2.
         # A refinement is checked from its initial states on, so the search cannot start anywhere else.
@@ -107,8 +112,11 @@ class ViewAudit:
         # If `following` has all states that can follow, a walk would find nothing else.
         is_complete = unmerged_report.stop == "exhausted" and state_count <= following.stop
         walk = () if is_complete else self._walk(random)
-        if doubt := self._compare_all(chain(counterexample, map(unmerged.state, following), walk)):
+        if doubt := self._compare_all(counterexample, Part()):
             return doubt
+        for states in (map(unmerged.state, following), walk):
+            if doubt := self._compare_all(states, self._work.take(0.5)):
+                return doubt
         # Tests 3 and 4 need a complete search with the view. If that search had a depth limit, a new finding
         # may simply lie beyond the limit.
         if report.stop != "exhausted":
@@ -122,9 +130,13 @@ class ViewAudit:
         """Return the number of states that may be compared. Each needs a run of every tree."""
         return max(_MIN_COMPARED_STATES, self._factor * MAX_COMPARED_RUNS // len(self._system.instances))
 
-    def _compare_all(self, states: Iterable[State]) -> Doubt | None:
-        in_time = takewhile(lambda _: not self._budget.is_expired, states)
-        return next(filter(None, map(self._compare, in_time)), None)
+    def _compare_all(self, states: Iterable[State], work: Part) -> Doubt | None:
+        instances = self._system.instances
+        for state in takewhile(lambda _: not (work.is_used_up or self._budget.is_expired), states):
+            if doubt := self._compare(state):
+                return doubt
+            work.charge(2 * sum(estimate_run(one) for one in instances if not one.lacks_message(state)))
+        return None
 
     def _search_without_view(self, starts: list[list[int]]) -> tuple[Search, Report]:
         system, spec, request = self._system, self._system.spec, self._request
@@ -134,7 +146,7 @@ class ViewAudit:
         limits = [
             2 * used + self._factor * extra for used, extra in zip(self._measure(), extras, strict=True)
         ]
-        count = len(starts)
+        count, work, spent = len(starts), self._work.take(0.5), system.estimate_python_work()
         while True:
             report = search.breadth_first(
                 pause_states=count + count // 4 + 1,  # check the limits after every 25 % of growth
@@ -145,7 +157,9 @@ class ViewAudit:
             self._note_stop(report.stop)
             count = sum(report.stored)
             is_costly = any(used >= limit for used, limit in zip(self._measure(), limits, strict=True))
-            if is_costly or count >= self._factor * MAX_STATES or not report.is_paused:
+            earlier, spent = spent, system.estimate_python_work()
+            work.charge(spent - earlier)
+            if is_costly or work.is_used_up or count >= self._factor * MAX_STATES or not report.is_paused:
                 return search, report
 
     def _note_stop(self, stop: str) -> None:
