@@ -155,9 +155,12 @@ class CompiledModel(ABC):
         return tree
 
     def add_footprint(self, tree: int, footprint: Footprint) -> None:
-        """Add a footprint to a tree; raise HiddenState if it contradicts an earlier one."""
+        self.add_path(tree, footprint.path, footprint.leaf)
+
+    def add_path(self, tree: int, path: Path, leaf: int) -> None:
+        """Add a path to a tree; raise HiddenState if it contradicts an earlier one."""
         try:
-            self.rules.learn(tree, footprint.path, footprint.leaf)
+            self.rules.learn(tree, path, leaf)
         except Contradiction as contradiction:
             _, _, expected, actual = contradiction.args
             divergence = describe_divergence(self.encoding.slots, expected, actual)

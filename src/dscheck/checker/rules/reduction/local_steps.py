@@ -60,11 +60,13 @@ class LocalSteps:
         """For each tree of local steps: that of all steps of its process, and the process's variable."""
         places = self._layout.processes.places
         self._clients = {place: process.find_node(place.arguments) for place, process in places.items()}
+        self._crash_places = {*self._layout.up.values(), *self._layout.crash_counts.values()}
+        """Without further crashes, only a restart changes one of these."""
         self._is_used_by_model = cache(Usage(self._layout).mentions)
 
     def learn(self, tree: int, state: list[int]) -> None:
         """Add the footprint of a tree in a state."""
-        self._system.rules.learn(tree, *self._derive_footprint(*self.trees[tree], state))
+        self._system.add_path(tree, *self._derive_footprint(*self.trees[tree], state))
 
     def _derive_footprint(self, step: int, own: ProcessPlace, state: list[int]) -> tuple[Path, int]:
         path: dict[int, int] = {}
@@ -83,12 +85,14 @@ class LocalSteps:
         for label, result in footprint.path:
             if label == -1:  # a choice with one option
                 continue
-            if label < 0 or not self._may_read(own, observations[label], state):
+            place = _find_place(observations[label]) if label >= 0 else None
+            if place is None or not (place in self._crash_places or self._is_private(own, place)):
                 return list(path.items()), DISABLED
             path[label] = result
-        return list(path.items()), footprint.leaf if self._has_local_effect(
-            own, footprint, state
-        ) else DISABLED
+            if place in self._layout.up.values() and not read(place):  # the node may restart
+                return list(path.items()), DISABLED
+        is_local = self._has_local_effect(own, footprint, state)
+        return list(path.items()), footprint.leaf if is_local else DISABLED
 
     def _run(self, step: int, state: list[int]) -> tuple[Footprint, dict[int, Observation]]:
         """Return the first run of a step, and its observations by their numbers.
@@ -106,16 +110,6 @@ class LocalSteps:
 
         with self._system.profiler.tally_of(self._system.instances[step]):
             return self._system.run(step, record, (), state), observations
-
-    def _may_read(self, own: ProcessPlace, observation: Observation, state: State) -> bool:
-        """Without further crashes, their counts stay the same, and a node that is up stays up."""
-        subject = observation.subject
-        slot = subject.slot if isinstance(subject, View) else subject
-        if not isinstance(slot, Slot):
-            return False
-        if slot.place in self._layout.up.values():
-            return bool(self._slots.value(slot.place, state))
-        return slot.place in self._layout.crash_counts.values() or self._is_private(own, slot.place)
 
     def _has_local_effect(self, own: ProcessPlace, footprint: Footprint, state: State) -> bool:
         writes, updates = footprint.effects
@@ -139,3 +133,10 @@ class LocalSteps:
         with suppress(ModelError):  # a subclass has made a variable of a setting that the method reads
             return bool(is_private_access(Access(place.name, unpack(place.key), written, client, is_alone)))
         return False
+
+
+def _find_place(observation: Observation) -> Place | None:
+    """Return None if it observes a whole collection."""
+    subject = observation.subject
+    slot = subject.slot if isinstance(subject, View) else subject
+    return slot.place if isinstance(slot, Slot) else None
