@@ -140,7 +140,8 @@ class Attempts:
                     checkpoint.restart_unsplit(unsplit)
                 continue
             except NeedsPrecision as error:
-                model = with_precision(model, raise_precision(model.layout.precision, error))
+                with Phase(phases.SETUP):
+                    model = with_precision(model, raise_precision(model.layout.precision, error))
                 if checkpoint is not None:
                     checkpoint.restart_with(model.layout.precision)
                 continue

@@ -35,7 +35,7 @@ def locate_class(cls: type, variable: str | None = None) -> Line | None:
     owner = next(base for base in cls.__mro__ if variable is None or variable in vars(base))
     for file in filter(None, map(read_model_file, list_files(owner))):
         if (definition := file.find_class(owner)) is not None:
-            declarations = (node for node in definition.body if variable in list_bound_names([node]))
+            declarations = (node for node in definition.body if variable in set(list_bound_names([node])))
             return file.name, next(declarations, definition).lineno
     return None
 

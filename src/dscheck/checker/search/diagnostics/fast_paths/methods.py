@@ -83,7 +83,9 @@ class MethodDiagnosis:
             subject = self._system.encoding.slots.find_subject(observation)
             for place in subject.places[:1] if isinstance(subject, Group) else [subject.place]:
                 by_variable[name_holder(place)][_Read(line, subject, place)] += score
-        reads = max(by_variable.values(), key=lambda reads: sum(reads.values()), default={})
+        if not by_variable:
+            return None
+        reads = max(by_variable.values(), key=lambda reads: sum(reads.values()))
         if sum(reads.values()) <= _MIN_READ_SHARE * sum(scores.values()):
             return None
         return max(reads, key=reads.__getitem__)

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.run import name_holder
+from dscheck.checker.notation.run import Collection, Place, name_holder
 from dscheck.checker.rules.profiler import list_costs
 from dscheck.checker.search.diagnostics.fast_paths import lines
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import FastPath, LostPath
@@ -66,7 +66,8 @@ def _explain_sharing(system: System) -> Iterator[LostPath]:
     layout = system.model.layout
     if not (layout.precision.keeps_sharing and layout.sharing.conflicts):
         return
-    names = {name_holder(one): one.name for one in (*layout.places, *layout.collections)}
+    holders: list[Place | Collection] = [*layout.places, *layout.collections]
+    names = {name_holder(holder): holder.name for holder in holders}
     _, first, second, _ = layout.sharing.conflicts[0]
     # A site is the label of a variable and a path in it, such as `Pool.queue[*].job`.
     labels = (".".join(site.partition("[")[0].split(".")[:2]) for site in (first, second))
