@@ -20,6 +20,7 @@ from dscheck import (
     budget,
     choose,
     explore,
+    follow,
     process,
     services,
     var,
@@ -113,6 +114,7 @@ def test_wait_names_lock_and_holder_and_deadlock_its_victim(bank):
     assert run(stepper, PAY, REFUND, PAY) == [wait]
     [blocked] = [step for step in stepper.disabled if step.label == PAY]
     assert blocked.reasons[0].values == (("db1.transactions", wait),)
+    assert stepper.preview("crash(app1)").notes == []
     assert run(stepper, REFUND) == [
         "db1 rolls back the changes of pay(app1): an update of accounts(id=1): balance 5 => 4"
     ]
@@ -208,6 +210,13 @@ def test_action_and_setup_show_rows():
     assert result.trace.hide(["rows"]).steps[0].notes == []
     initial = view.describe_initial_states(Stepper(Direct)._current.position, 2)
     assert list(initial)[1].startswith("db1.rows('notes') = Row(id=1, text='b')")
+
+
+def test_follow_shows_rows():
+    trace = follow(Direct, [{"action": "rewrite"}]).trace
+    assert trace.steps[0].notes[-1] == "db1 commits an insert into notes: Row(id=2, text='</script>\\n')"
+    assert trace.steps[0].shown_changes == []
+    assert trace.shown_state(0)["db1.rows('notes')"][0].startswith("Row(id=1")
 
 
 def test_variables_of_a_subclass_are_shown():

@@ -27,7 +27,7 @@ from dscheck.checker.traces.itf_values import (
     encode_variables,
     name_arguments,
 )
-from dscheck.checker.traces.listings import diff_listings, list_private_variables, read_listings
+from dscheck.checker.traces.listings import Listings, list_private_variables
 from dscheck.checker.traces.slicing import compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
 
@@ -70,8 +70,8 @@ def assemble_trace(system: System, start: State, steps: tuple[Step, ...]) -> Tra
             encode_variables(read_variables(system, start).items()),
             encode_messages(system.view(start).messages()),
         ),
-        listings=read_listings(system, start),
-        internal=list_private_variables(system, start),
+        listings=Listings.of_state(system, start).to_dict(),
+        internal=list_private_variables(layout),
     )
 
 
@@ -80,7 +80,7 @@ def build_step(
 ) -> Step:
     old, new = (list(map(describe_message, system.view(state).messages())) for state in (before, after))
     instance, changes = occurrence.instance, tuple(diff_variables(system, before, after, occurrence.instance))
-    private = list_private_variables(system, after)
+    private = list_private_variables(system.model.layout)
     step = Step(
         label=occurrence.label,
         kind=instance.kind,
@@ -97,7 +97,7 @@ def build_step(
         printed=occurrence.printed,
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
         internal=tuple(change.variable for change in changes if change.variable in private),
-        listings=tuple(diff_listings(system, before, after)),
+        listings=tuple(Listings.of_state(system, after).list_changes(Listings.of_state(system, before))),
     )
     if not system.model.layout.processes:
         return step

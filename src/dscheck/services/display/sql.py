@@ -43,6 +43,9 @@ class SqlPresentation(Presentation):
         self._waits = {
             one.connection: describe_wait(engine, one, self._names) for one in sessions if one.waits_for
         }
+        # The name of a client changes when its process gives the connection up, but its wait does not.
+        plain_names = {connection: format_connection(connection) for connection in self._sessions}
+        self._causes = {one: describe_wait(engine, self._sessions[one], plain_names) for one in self._waits}
         self.listings = {
             _name_table(table): list(map(_format_row, list_rows(self._committed, table)))
             for table in engine.tables
@@ -86,7 +89,7 @@ class SqlPresentation(Presentation):
                 name = earlier._names[session.connection]
                 yield _TRANSACTIONS, f"{self._db} rolls back the changes of {name}: {'; '.join(changes)}"
         for connection, wait in self._waits.items():
-            if wait != earlier._waits.get(connection):
+            if self._causes[connection] != earlier._causes.get(connection):
                 yield _TRANSACTIONS, f"{self._names[connection]} {wait}"
 
     def explain_wait(self) -> dict[str, list[str]]:

@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
@@ -29,9 +30,11 @@ from dscheck.checker.traces.itf_values import (
     encode_value,
     name_arguments,
 )
+from dscheck.checker.traces.listings import Listings, list_private_variables
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
 from dscheck.trace_validation.following.rendering import Renderer
 from dscheck.trace_validation.readings import Reading
+from dscheck.trace_validation.semantics.execution import Context, Execution
 from dscheck.trace_validation.semantics.large_values import Entries
 from dscheck.trace_validation.semantics.matching import abridge, describe
 from dscheck.trace_validation.semantics.network import Envelope, count_copies
@@ -55,9 +58,17 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
     """
     links = list(islice(snapshot.state.path or (), length))
     variables, steps, renderer = dict(snapshot.variables), [], Renderer()
+    private = list_private_variables(model.layout)
+    context = Context.create(model, ()) if private else None
+    listings = Listings(model.layout, Execution(context, dict(variables))) if context else None
     for link in links:
-        steps.append(_build_step(link.move, variables, renderer))
+        step = _build_step(link.move, variables, renderer)
         variables.update((cell, value) for cell, value in link.move.old.items() if cell in variables)
+        if context and listings:
+            later, listings = listings, Listings(model.layout, Execution(context, dict(variables)))
+            internal = tuple(change.variable for change in step.changes if change.variable in private)
+            step = replace(step, internal=internal, listings=tuple(later.list_changes(listings)))
+        steps.append(step)
     steps.reverse()
     start = {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
     # If older links were dropped, the oldest remaining one has no parent either, but has `earlier_writes`.
@@ -73,6 +84,8 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
             renderer.encode(variables.items()),
             encode_messages(message for initial in model.layout.starts for message in initial.sent),
         ),
+        listings=listings.to_dict() if listings else {},
+        internal=private,
     )
     moves = (link.move for link in reversed(links))
     lines = (f"before {move.where}" if move.is_hidden else str(move.where) for move in moves)

@@ -233,7 +233,7 @@ function drawState() {
   const cell = (variable, value) => {
     const isChanged = last !== null && Object.hasOwn(last.before, variable);
     return create('td', { class: isChanged && 'changed', title: isChanged && `was ${last.before[variable]}`, 'data-variable': variable },
-      value.includes('\n') ? value.split('\n').map(text => create('div', {}, text)) : value);
+      /\n|\S{40}/.test(value) ? value.split('\n').map(text => create('div', {}, text)) : value);
   };
   const table = ({ owners, rows }) => create('table', {},
     create('thead', {}, create('tr', {}, create('th', {}), owners.map(owner => create('th', {}, owner || 'model')))),

@@ -17,7 +17,7 @@ from dscheck.checker.stepping.browser.listing import list_process_code
 from dscheck.checker.stepping.moves import MAX_OUTCOMES
 from dscheck.checker.stepping.statuses import describe_moment
 from dscheck.checker.traces.from_engine import format_variables
-from dscheck.checker.traces.listings import read_listings
+from dscheck.checker.traces.listings import Listings
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.page import build_tables
 from dscheck.checker.traces.terminal import format_finding, format_step, list_facts
@@ -72,7 +72,8 @@ def describe_initial_states(position: Position, limit: int) -> Iterator[str]:
     """Yield for each of the first initial states that in which they differ."""
     system, trace = position.system, position.build_trace()
     for state in system.initial[:limit]:
-        start = replace(trace, start=format_variables(system, state), listings=read_listings(system, state))
+        listings = Listings.of_state(system, state).to_dict()
+        start = replace(trace, start=format_variables(system, state), listings=listings)
         yield ", ".join(f"{name} = {format_shown(value, '; ')}" for name, value in start.shown_setup.items())
 
 

@@ -23,14 +23,14 @@ const show = index => {
     head.append(create('th'), ...owners.map(owner => create('th', owner || 'model')));
     table.append(head);
     for (const [variable, start] of rows) {
-      const row = create('tr'); row.append(create('th', variable));
+      let row = table.appendChild(create('tr')); row.append(create('th', variable));
       owners.forEach((owner, index) => { const name = owner ? `${owner}.${variable}` : variable;
         const cell = create('td', '', changed.has(name) ? 'changed' : ''), value = values.get(name) ?? start[index];
         const lines = value.split('\n');  // a listing may have several
         for (const text of lines) { const line = lines.length > 1 ? cell.appendChild(create('div')) : cell;
           for (const part of text.split(/(?<=[(=])/)) line.append(part, create('wbr')); }  // allow line breaks after ( and =
-        row.append(cell); });
-      table.append(row); }
+        if (owners.length === 1 && /\n|\S{40}/.test(value)) { row = table.appendChild(create('tr')); cell.colSpan = 2; }  // it needs the full width
+        row.append(cell); }); }
     panel.append(table); }
   if (trace.inFlight.some(list => list.length)) {
     const before = current ? trace.inFlight[current - 1] : [], list = create('ul');
