@@ -167,6 +167,7 @@ def test_no_report_has_private_variables(bank):
     for report in reports:
         assert "waits for the lock on accounts(id=2)" in report
         assert not [name for name in trace.internal if name.removeprefix("db1.") in report]
+    assert not [report for report in reports if "_isolation" in report]
     assert "self._" not in str(stepper.disabled)
     assert "db1._tables" in trace.internal
     assert "db1._tables" in trace.to_json()["start"]
@@ -303,6 +304,61 @@ def test_store_and_informer():
     assert state["store1.lagging_replicas"] == ("{'k': 1}",)
     assert (state["controller1.cache"], state["controller1.pending_events"]) == (("'k' = 1",), ("'k' = 2",))
     assert not [name for name in state if "._" in name]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "name", [name for name, cls in vars(services).items() if isinstance(cls, type) and issubclass(cls, Node)]
+)
+def test_each_service_is_shown_in_random_runs_with_faults(name):
+    cls = getattr(services, name)
+    if cls in (services.Sql, Informer):
+        cls = {services.Sql: MariaDB, Informer: Store}[cls]
+
+    class Faulty(Model):
+        crashes = budget("crash", 2)
+        losses = budget("lose", 2)
+
+        def setup(self):
+            [self.service] = self.make(cls, 1, "service")
+            self.make(App, 2, "app")
+            if issubclass(cls, services.Sql):
+                self.service.create_table("t", unique=["name"])
+            elif name == "Informer":
+                self.make(Informer, 1, "informer")[0].watch(self.service)
+
+        @process
+        async def work(self, app: App):
+            with suppress(TimeoutError, services.SqlError, services.CommitFailed):
+                await use(self.service, app.name)
+
+    for seed in range(5):
+        stepper = Stepper(Faulty)
+        stepper.walk(25, seed=seed)
+        trace = stepper.trace
+        text = str(format_counterexample(trace, None, shows_states=True))
+        assert trace.steps
+        assert "cannot be shown" not in text
+        assert "service1._" not in text
+
+
+async def use(service, value):
+    if isinstance(service, Queue):
+        await service.publish(value)
+        await service.ack(await service.receive())
+    elif isinstance(service, Log):
+        consumer = service.subscribe("group")
+        await service.append(value)
+        await consumer.poll()
+        await consumer.commit()
+    elif isinstance(service, Store):
+        await service.put("k", value, expires=True)
+        await service.get_versioned("k")
+        await service.delete("k")
+    else:
+        async with service.transaction() as tx:
+            await tx.insert("t", name="a", value=value)
+            await tx.delete("t", value=value)
 
 
 def test_each_action_of_a_service_has_its_requirement_in_words():

@@ -37,7 +37,7 @@ class LogPresentation(Presentation):
                 f"{group!r} has committed offset {offset} of partition {partition}"
                 for (group, partition), offset in sorted(log._committed.items())
             ],
-            "consumers": [_describe_member(log, consumer) for consumer in log._list_consumers()],
+            "consumers": [_describe_consumer(log, consumer) for consumer in log._list_consumers()],
         }
 
     def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
@@ -55,9 +55,11 @@ def _format_record(record: Record) -> str:
     return f"{format_value(record.value)}{key} at offset {record.offset}"
 
 
-def _describe_member(log: Log, consumer: MemberId) -> str:
+def _describe_consumer(log: Log, consumer: MemberId) -> str:
     def has_handle(values: list[Any]) -> bool:
-        return any(isinstance(value, Consumer) and value._id == consumer for value in values)
+        return any(
+            isinstance(value, Consumer) and value._log is log and value._id == consumer for value in values
+        )
 
     name = find_process(log, consumer.caller.node, has_handle)
     status = "has crashed" if consumer.caller.has_crashed else _STATUSES.get(log._get(consumer).status)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import ast
 import linecache
+from collections import Counter
 from pathlib import Path
 from textwrap import dedent
 from typing import TYPE_CHECKING, Any
@@ -32,11 +33,13 @@ def list_process_code(position: Position) -> list[dict[str, Any]]:
     moved: set[Location] = set()
     changed = {change.variable for change in position.step.changes} if position.step else set()
     callers = [locate(process.function) for process in layout.processes]
+    sharing = Counter(place.arguments for place in layout.processes.places)
     for place in layout.processes.places:
         paused = unpack(state.value(place))
         callers += [locate(call.function) for stack in paused.list_stacks() for call in stack.shown_calls]
         for line in paused.list_lines():
-            name = ", ".join(map(format_value, place.arguments)) or str(place)
+            is_clear = place.arguments and sharing[place.arguments] == 1
+            name = ", ".join(map(format_value, place.arguments)) if is_clear else str(place)
             marks.setdefault(Location(*line), []).append(name)
             if str(place) in changed:
                 moved.add(Location(*line))

@@ -28,7 +28,7 @@ const show = index => {
         const cell = create('td', '', changed.has(name) ? 'changed' : ''), value = values.get(name) ?? start[index];
         const lines = value.split('\n');  // a listing may have several
         for (const text of lines) { const line = lines.length > 1 ? cell.appendChild(create('div')) : cell;
-          for (const part of text.split(/(?<=[(=])/)) line.append(part, create('wbr')); }  // allow line breaks after ( and =
+          for (const part of text.split(/(?<=[(=])(?!>)/)) line.append(part, create('wbr')); }  // allow line breaks after ( and =
         if (owners.length === 1 && /\n|\S{40}/.test(value)) { row = table.appendChild(create('tr')); cell.colSpan = 2; }  // it needs the full width
         row.append(cell); }); }
     panel.append(table); }
