@@ -161,6 +161,10 @@ def has_type(value, expected, trial, behavior):
     given = trial.arguments
     if type(expected) is UnionType:
         return any(has_type(value, one, trial, behavior) for one in get_args(expected))
+    if get_origin(expected) is tuple and ... not in get_args(expected):
+        if type(value) is not tuple or len(value) != len(get_args(expected)):
+            return False
+        return all(has_type(*pair, trial, behavior) for pair in zip(value, get_args(expected), strict=True))
     if origin := get_origin(expected):
         is_drained = origin is Iterator and type(value) is list
         return (is_drained or type(value) is origin) and all(
@@ -207,7 +211,7 @@ def list_faults(function, behavior):
         yield "is_lazy"
     if behavior.consumes_first and keeps_iterator(function):
         yield "consumes_first"
-    if behavior.raises is not Raises.SOMETIMES and raises_for_integers(function, trials, behavior):
+    if behavior.raises is not Raises.SOMETIMES and raises_for_scalars(function, trials, behavior):
         yield "raises"
 
 
@@ -260,11 +264,11 @@ def list_faults_of_order(triples, behavior):
         yield "order"
 
 
-def raises_for_integers(function, trials, behavior):
-    counts = {
-        len(one.names) for one in trials if set(one.names) == {"2"} and len(one.arguments) == len(one.names)
-    }
-    for numbers in chain.from_iterable(product((-3, 0, True, 2, 10**400), repeat=n) for n in counts):
+def raises_for_scalars(function, trials, behavior):
+    is_of_text = getattr(function, "__objclass__", None) is str
+    name, scalars = ("text", ("", "a", "é b")) if is_of_text else ("2", (-3, 0, True, 2, 10**400))
+    counts = {len(one.names) for one in trials if set(one.names) == {name}}
+    for numbers in chain.from_iterable(product(scalars, repeat=n) for n in counts):
         if behavior.raises is Raises.FOR_ZERO_DIVISOR and not numbers[-1]:
             continue
         if function is round and numbers[1:] == (10**400,):

@@ -53,11 +53,11 @@ class Effect(Enum):
     CHANGES_FIRST = auto()
     """It changes its first argument, and may put the others, or their items, into it."""
     OUTPUT = auto()
-    """It writes to a log or a stream, and changes no argument."""
+    """It writes to a log or a stream, or asks for its settings, and changes no argument."""
 
 
 class Raises(Enum):
-    """When a call with the right number of integers raises an exception."""
+    """When a call with the right number of integers, or of texts for a method of `str`, may raise."""
 
     NEVER = auto()
     FOR_ZERO_DIVISOR = auto()
@@ -131,7 +131,7 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
         "int": Behavior(int, raises=Raises.NEVER),
         "len ord": Behavior(int),
         "abs round": Behavior(Number, raises=Raises.NEVER),
-        "divmod": Behavior(_items(tuple, Number), raises=Raises.FOR_ZERO_DIVISOR),
+        "divmod": Behavior(tuple[Number, Number], raises=Raises.FOR_ZERO_DIVISOR),
         "float": Behavior(float),
         "bin hex oct": Behavior(str, raises=Raises.NEVER),
         "ascii chr format repr str": Behavior(str),
@@ -158,11 +158,13 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
         "print": _LOG,
     },
     "builtins:str": {
-        "isalnum isalpha isdecimal isdigit isidentifier islower isnumeric isspace isupper": Behavior(bool),
-        "endswith startswith": Behavior(bool),
-        "count find index rfind rindex": Behavior(int),
-        "capitalize casefold center ljust lower lstrip removeprefix removesuffix": Behavior(str),
-        "replace rjust rstrip strip swapcase title upper zfill": Behavior(str),
+        "isalnum isalpha isdecimal isdigit isidentifier islower isnumeric isspace isupper": _TEST,
+        "endswith startswith": _TEST,
+        "count find rfind": Behavior(int, raises=Raises.NEVER),
+        "index rindex": Behavior(int),
+        "capitalize casefold lower lstrip removeprefix removesuffix": Behavior(str, raises=Raises.NEVER),
+        "replace rstrip strip swapcase title upper": Behavior(str, raises=Raises.NEVER),
+        "center ljust rjust zfill": Behavior(str),
         "rsplit split splitlines": Behavior(_items(list, str)),
         "partition rpartition": Behavior(_items(tuple, str)),
         "encode": Behavior(bytes),
@@ -198,7 +200,8 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
         "contains": Behavior(bool, _FIRST, Order.NEVER, may_stop_early=True),
         "countOf": Behavior(int, _FIRST, Order.NEVER),
         "index": Behavior(int, raises=Raises.NEVER),
-        "abs add and_ concat floordiv getitem invert itemgetter lshift mod mul neg or_ pos": Behavior(),
+        "abs": Behavior(Number, raises=Raises.NEVER),
+        "add and_ concat floordiv getitem invert itemgetter lshift mod mul neg or_ pos": Behavior(),
         "pow rshift sub truediv xor": Behavior(),
     },
     "itertools": {
@@ -240,7 +243,7 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
     "dataclasses": {"asdict astuple replace": Behavior(), "is_dataclass": _TEST},
     "fractions": {"Fraction": Behavior()},
     "logging": {_LOG_NAMES: _LOG},
-    "logging:Logger": {_LOG_NAMES: _LOG},
+    "logging:Logger": {_LOG_NAMES: _LOG, "isEnabledFor": replace(_LOG, returns=bool)},
 }
 """By module or class, and then by names. A function that is not here may do anything."""
 

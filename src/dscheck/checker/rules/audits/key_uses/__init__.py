@@ -6,18 +6,26 @@
 
 This is an abstract interpretation of each method, with its calls inlined, until nothing more changes. It
 starts from the values that the search has stored. That suffices by induction: as long as no method has
-observed an order, Python has these values too. A method that does anything unknown counts as observing every
-dict that its code names.
+observed an order, Python has these values too. Code without a rule observes what its operands can reach, and
+the loops around it. Only if it can reach the model or a node do the method's names decide.
 
     summaries.py      the abstract objects
     stored.py         those for the model's variables, messages and constants
+    syntax.py         what the syntax of a function shows about its locals
     loops.py          whether the iterations of a loop commute
     heap.py           what a method has done to the abstract objects
     expressions.py    evaluates expressions
     guards.py         what a test says of a stored key
-    statements.py     executes statements and calls
-    library.py        Python's and dscheck's own functions
+    calls.py          evaluates calls
+    statements.py     executes statements
+    handlers.py       executes `try` and `with`
+    patterns.py       executes `match`
+    behaviors.py      the rule for any function in the table of Python's functions
+    library.py        more precise rules for some of them, and those for dscheck's own functions
+    equivalents.py    lambdas for the functions of `operator`
     containers.py     the methods of containers
+    escapes.py        the effects of unknown code
+    mentions.py       the variables that a method names
     selection.py      combines the results of all methods
 
 A *label* names a variable, as `Class.name`, or a message class. The *orders* of a container are the labels of

@@ -7,10 +7,12 @@ from collections import Counter
 from collections.abc import ItemsView, Iterator, KeysView, ValuesView
 from typing import Final
 
+from dscheck.checker.rules.audits.key_uses.behaviors import apply_behavior
 from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions, select_part
 from dscheck.checker.rules.audits.key_uses.heap import Heap
-from dscheck.checker.rules.audits.key_uses.loops import Mode
+from dscheck.checker.rules.audits.key_uses.loops import Basic, Calls, Loop
 from dscheck.checker.rules.audits.key_uses.summaries import (
+    ATOMS,
     BOOL,
     DICTS,
     INT,
@@ -18,7 +20,6 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     NONE,
     NOTHING,
     SETS,
-    STR,
     Part,
     Summary,
     UnknownUseError,
@@ -30,22 +31,24 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
 
 _VIEWS: Final[dict[str, type]] = {"keys": KeysView, "values": ValuesView, "items": ItemsView}
 _APPLY_EACH_ITEM: Final = ("update", "difference_update", "subtract", "extend")
-_OF_STRINGS: Final = {
-    **dict.fromkeys(("startswith", "endswith", "isdigit"), BOOL),
-    **dict.fromkeys(("join", "lower", "upper", "strip", "replace", "removeprefix", "removesuffix"), STR),
-}
 
 
 def call_method(code: Expressions, receiver: Summary, name: str, call: Call) -> Value:
     heap = code.heap
+    call.reject_further()
+    if receiver.cls in ATOMS:
+        return _call_on_atom(code, receiver, name, call)
     if call.keywords and name not in ("update", "sort"):
         raise UnknownUseError
-    if name == "sort" and "key" in call.keywords:
-        heap.compare(code.call(call.keywords["key"], Call(call.node, [heap.read(receiver)])))
+    if name == "sort":
+        heap.read_size(call.given)
+        key = call.keywords.get("key", NOTHING) - NONE
+        with heap.running(Loop(orders=heap.find_orders(only(receiver)))):
+            heap.compare(code.call(key, Call((call.site, "key"), [heap.read(receiver)])))
     if name in _APPLY_EACH_ITEM:
         heap.note_change_between_items(receiver, unite(call.arguments))
     if name == "clear":
-        heap.write(receiver, Part.ANY, NOTHING, name)
+        heap.write(receiver, Part.ANY, NOTHING, Calls(name))
         heap.note_removal(receiver)
         return NONE
     if receiver.cls in DICTS:
@@ -54,31 +57,40 @@ def call_method(code: Expressions, receiver: Summary, name: str, call: Call) -> 
         return _call_on_set(heap, receiver, name, call)
     if receiver.is_sequence:
         return _call_on_sequence(heap, receiver, name, call)
-    if receiver.cls is not str or name not in _OF_STRINGS:
-        raise UnknownUseError
-    heap.observe_whole(given := unite(call.arguments))
-    return _OF_STRINGS[name] | (NOTHING if given <= STR else heap.fail())
+    raise UnknownUseError
+
+
+def _call_on_atom(code: Expressions, receiver: Summary, name: str, call: Call) -> Value:
+    match call.site:
+        case ast.Call(ast.Attribute(ast.Constant(str(text)), "format")) if _has_only_plain_fields(text):
+            return code.format(call.given, call.site) | code.heap.fail()
+    return apply_behavior(code, getattr(receiver.cls, name, None), call.prepend(only(receiver)))
+
+
+def _has_only_plain_fields(template: str) -> bool:
+    """A field such as `{0.term}` reads an attribute."""
+    return not any("." in piece.partition("}")[0].partition(":")[0] for piece in template.split("{")[1:])
 
 
 def _call_on_dict(code: Expressions, receiver: Summary, name: str, call: Call) -> Value:
     heap = code.heap
     match name, call.arguments:
         case "keys" | "values" | "items", []:
-            return heap.wrap(call.node, _VIEWS[name], receiver)
+            return heap.wrap(call.site, _VIEWS[name], receiver)
         case "get" | "pop" | "setdefault", [keys, *given]:
-            key = call.node.args[0] if isinstance(call.node, ast.Call) else None
+            key = call.nodes[0] if call.nodes else None
             part, default = select_part(receiver, key), unite(given) if given else NONE
             heap.hash(keys)
             if name == "setdefault":
-                heap.write(receiver, part, default, Mode.ORDERED, key)
+                heap.write(receiver, part, default, Basic.ORDERED, key)
                 heap.note_insertion(receiver, keys)
             elif name == "pop":
-                heap.write(receiver, part, NOTHING, Mode.ORDERED, key)
+                heap.write(receiver, part, NOTHING, Basic.ORDERED, key)
                 heap.note_removal(receiver)
-                default = default if given else heap.fail()
+                default = default if given else heap.fail(KeyError)
             return heap.read(receiver, part, key) | default
         case "update", sources if receiver.cls is not Counter:
-            heap.write(receiver, Part.ANY, NOTHING, Mode.ORDERED)
+            heap.write(receiver, Part.ANY, NOTHING, Basic.ORDERED)
             code.merge(receiver, unite(sources), call.keywords)
             return NONE
         case "update" | "subtract", [sources] if receiver.cls is Counter and not call.keywords:
@@ -86,11 +98,20 @@ def _call_on_dict(code: Expressions, receiver: Summary, name: str, call: Call) -
             return NONE
         case "elements", [] if receiver.cls is Counter and heap.read(receiver) <= INTEGERS:
             return heap.collect(
-                call.node, Iterator, heap.iterate(only(receiver)), heap.find_orders(only(receiver))
+                call.site, Iterator, heap.iterate(only(receiver)), heap.find_orders(only(receiver))
             )
         case "copy", []:
-            code.merge(result := heap.create(call.node, receiver.cls, receiver.constant), only(receiver))
+            code.merge(result := heap.create(call.site, receiver.cls, receiver.constant), only(receiver))
             return only(result)
+        case "most_common" | "popitem", _:
+            heap.observe(only(receiver))
+            heap.compare(values := heap.read(receiver) | call.given)
+            pair = heap.create_tuple(call.site, [heap.iterate(only(receiver)), values]) | heap.fail()
+            if name == "most_common":
+                return heap.collect(call.site, list, pair)
+            heap.write(receiver, Part.ANY, NOTHING, Basic.ORDERED)
+            heap.note_removal(receiver)
+            return pair
         case "total", [] if heap.read(receiver) <= INTEGERS:
             return INT
     raise UnknownUseError
@@ -104,13 +125,16 @@ def _call_on_set(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
         heap.observe(select_iterators(given))  # these may stop early
     match name:
         case "add" | "update":
-            heap.write(receiver, Part.ANY, members, "add")
+            heap.write(receiver, Part.ANY, members, Calls("add"))
         case "discard" | "difference_update" | "intersection_update":
-            heap.write(receiver, Part.ANY, NOTHING, "discard")
+            heap.write(receiver, Part.ANY, NOTHING, Calls("discard"))
         case "remove":
-            heap.write(receiver, Part.ANY, heap.fail(), name)
+            heap.write(receiver, Part.ANY, heap.fail(), Calls(name))
+        case "pop":
+            heap.write(receiver, Part.ANY, heap.fail(KeyError), Basic.ORDERED)
+            return heap.read(receiver)
         case "copy" | "union" | "intersection" | "difference" | "symmetric_difference":
-            return heap.collect(call.node, receiver.cls, members | heap.read(receiver))
+            return heap.collect(call.site, receiver.cls, members | heap.read(receiver))
         case "isdisjoint" | "issubset" | "issuperset":
             heap.read_size(only(receiver))
             return BOOL
@@ -122,11 +146,11 @@ def _call_on_set(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
 def _call_on_sequence(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
     match name, call.arguments:
         case "append" | "appendleft", [item]:
-            heap.write(receiver, Part.ANY, item, "append")
+            heap.write(receiver, Part.ANY, item, Calls("append"))
             heap.note_insertion(receiver)
             return NONE
         case "extend", [items]:
-            heap.write(receiver, Part.ANY, heap.iterate(items), "append")
+            heap.write(receiver, Part.ANY, heap.iterate(items), Calls("append"))
             heap.note_insertion(receiver, orders=heap.find_orders(items))
             return NONE
         case "copy", []:
@@ -139,7 +163,7 @@ def _call_on_sequence(heap: Heap, receiver: Summary, name: str, call: Call) -> V
             heap.fail()
             if name == "index":
                 return INT
-            heap.write(receiver, Part.ANY, unite(given[1:]), Mode.ORDERED)
+            heap.write(receiver, Part.ANY, unite(given[1:]), Basic.ORDERED)
             return heap.read(receiver) if name in ("pop", "popleft") else NONE
     raise UnknownUseError
 
@@ -147,4 +171,4 @@ def _call_on_sequence(heap: Heap, receiver: Summary, name: str, call: Call) -> V
 def _copy_sequence(heap: Heap, original: Summary, call: Call) -> Value:
     if any(getattr(sample, "maxlen", None) for sample in original.samples):  # it would keep the last items
         raise UnknownUseError
-    return heap.collect(call.node, original.cls, heap.read(original), heap.find_orders(only(original)))
+    return heap.collect(call.site, original.cls, heap.read(original), heap.find_orders(only(original)))

@@ -6,10 +6,19 @@ import ast
 import builtins
 from abc import ABC, abstractmethod
 from collections import ChainMap, Counter, defaultdict, deque
-from collections.abc import Hashable, ItemsView, Iterator, KeysView
-from dataclasses import dataclass, field, fields, is_dataclass
+from collections.abc import Callable, Hashable, ItemsView, Iterable, Iterator, KeysView, Sequence
+from dataclasses import dataclass, field, fields, is_dataclass, replace
 from enum import Enum, EnumType
-from types import FunctionType, MemberDescriptorType, MethodType, ModuleType, NoneType
+from functools import _lru_cache_wrapper, partial
+from logging import Logger
+from types import (
+    ClassMethodDescriptorType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+    NoneType,
+)
 from typing import Any, Final
 
 from dscheck.checker.notation.closures import list_captured
@@ -19,7 +28,8 @@ from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.key_uses.guards import Constants, list_implied, restrict, restrict_classes
 from dscheck.checker.rules.audits.key_uses.heap import Heap
-from dscheck.checker.rules.audits.key_uses.loops import Mode
+from dscheck.checker.rules.audits.key_uses.loops import Basic, Calls
+from dscheck.checker.rules.audits.key_uses.stored import FORMATTERS
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
     BOOL,
@@ -35,14 +45,19 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Code,
     Part,
     Summary,
+    Unknown,
     UnknownUseError,
     Value,
     are_all,
     are_classes,
+    has_unknown,
     only,
     unite,
 )
+from dscheck.checker.rules.audits.key_uses.syntax import find_bound, list_unconditional_assignments
 from dscheck.checker.rules.filters.operands import UNKNOWN
+from dscheck.checker.rules.python_functions import find_behavior
+from dscheck.common.syntax import Function
 
 _SET_LIKE: Final = (*SETS, KeysView, ItemsView)
 _DISPLAYS: Final[dict[type, type]] = {ast.Tuple: tuple, ast.List: list, ast.Set: set}
@@ -61,20 +76,44 @@ class Scope:
     """The locals whose last assignment is known. Any other may have each value that its frame has."""
     constants: dict[str, Any] = field(default_factory=dict)
     """The parameters that are never assigned, with their arguments as `Constants.evaluate` gives them."""
+    depth: int = 0
+    """The number of iterators whose code it is part of."""
+    definition: Function | None = None
+    site: Hashable = None
+    """The site of the call."""
+    iterator: Summary | None = None
+    """For a generator function that is no process: its result."""
 
 
 @dataclass
 class Call:
-    node: ast.AST
+    site: Hashable
+    """Identifies the objects that the call creates. For a call in the source, it is its node."""
     arguments: list[Value] = field(default_factory=list)
     keywords: dict[str, Value] = field(default_factory=dict)
     constants: list[Any] = field(default_factory=list)
-    """Those of the first `arguments`, as in `Scope`."""
+    """The values of the first `arguments`, as in `Scope`."""
+    nodes: list[ast.expr] = field(default_factory=list)
+    """The expressions of the first `arguments`."""
     further: Value | None = None
-    """What a final `*items` adds to the arguments, any number of times."""
+    """What `*items` adds to the arguments, any number of times."""
+    further_keywords: Value | None = None
+    """What `**entries` adds to the keywords, under any names."""
+
+    @property
+    def given(self) -> Value:
+        further = (self.further or NOTHING, self.further_keywords or NOTHING)
+        return unite((*self.arguments, *self.keywords.values(), *further))
+
+    def get_constant(self, position: int) -> Any:
+        return self.constants[position] if position < len(self.constants) else UNKNOWN
+
+    def prepend(self, *arguments: Value) -> Call:
+        constants = [*(UNKNOWN for _ in arguments), *self.constants]
+        return replace(self, arguments=[*arguments, *self.arguments], constants=constants, nodes=[])
 
     def reject_further(self) -> None:
-        if self.further is not None:
+        if self.further is not None or self.further_keywords is not None:
             raise UnknownUseError
 
 
@@ -88,8 +127,11 @@ def select_part(summary: Summary, index: ast.expr | None) -> Hashable:
 
 
 class Expressions(ABC):
-    heap: Heap
-    scope: Scope
+    def __init__(self, heap: Heap, function: FunctionType) -> None:
+        self.heap, self.scope = heap, Scope(heap.frame, frozenset(), function)
+        self.closures: dict[Summary, Scope] = {}
+        self.assigned: dict[tuple[Summary, ast.NamedExpr], Value] = {}
+        """The latest value of each `:=`."""
 
     @abstractmethod
     def call(self, function: Value, call: Call) -> Value: ...
@@ -98,7 +140,19 @@ class Expressions(ABC):
     def evaluate_control(self, node: ast.expr) -> Value:
         """Evaluate an expression that calls, loops, pauses or assigns."""
 
+    @abstractmethod
+    def execute_all(self, statements: Sequence[ast.stmt]) -> None: ...
+
+    @abstractmethod
+    def assign(self, target: ast.expr, value: Value) -> None: ...
+
     def evaluate(self, node: ast.expr) -> Value:
+        listed, self.heap.listed = self.heap.listed, set()
+        value = self._evaluate(node)
+        self.heap.listed = listed
+        return value
+
+    def _evaluate(self, node: ast.expr) -> Value:
         heap = self.heap
         match node:
             case ast.Constant(constant):
@@ -127,11 +181,16 @@ class Expressions(ABC):
         """Restrict the locals to the values with which a test may have had this outcome."""
         current = self.scope.current
         for implied in list_implied(test, outcome):
+            for assignment in list_unconditional_assignments(implied, test):
+                if assignment.target.id in self.scope.names or self.scope.definition is None:
+                    current[assignment.target.id] = self.assigned[self.scope.frame, assignment]
             names = {node.id for node in ast.walk(implied) if isinstance(node, ast.Name)}
-            for name in sorted(names & current.keys()):
+            for name in sorted(names & current.keys() - find_bound(test)):
                 current[name] = restrict(current[name], name, implied, self.constants, self.heap.stored)
             match implied:
-                case ast.Call(ast.Name("isinstance"), [ast.Name(name), wanted], []) if name in current:
+                case ast.Call(ast.Name("isinstance"), [ast.Name(name), wanted], []) if (
+                    name in current.keys() - find_bound(test)
+                ):
                     if self.constants.is_builtin("isinstance") and (classes := self._list_classes(wanted)):
                         current[name] = restrict_classes(current[name], classes)
 
@@ -155,32 +214,94 @@ class Expressions(ABC):
         scope: Scope | None = self.scope
         while scope is not None:
             if name in scope.names:
-                return scope.constants.get(name, UNKNOWN)
+                return (
+                    UNKNOWN
+                    if (scope.frame, name) in self.heap.unstable
+                    else scope.constants.get(name, UNKNOWN)
+                )
             scope = scope.parent
         function = self.scope.function
         return ChainMap(list_captured(function), function.__globals__, vars(builtins)).get(name, UNKNOWN)
 
+    def format(self, value: Value, site: Hashable) -> Value:
+        """Convert a value to a text."""
+        self.heap.observe_whole(value)
+        return STR | self.call_formatters(value, site)
+
+    def call_formatters(self, value: Value, site: Hashable) -> Value:
+        for summary in list(self.heap.walk(value)):
+            for name in FORMATTERS:
+                method = self.heap.stored.list_members(summary.cls).get(name)
+                if type(method) is FunctionType and self._is_own_formatter(method, summary.cls):
+                    specification = [STR] if name == "__format__" else []
+                    self.call(self.bind(summary, method, site), Call((site, name), specification))
+        return NOTHING
+
+    def _is_own_formatter(self, method: FunctionType, cls: type) -> bool:
+        stored = self.heap.stored
+        return stored.is_written(method, cls) and not stored.is_library(method.__globals__.get("__name__"))
+
+    # -- locals
+
     def load(self, name: str) -> Value:
         scope: Scope | None = self.scope
         while scope is not None:
-            if name in scope.current:
-                return scope.current[name]
-            if name in scope.names:
-                self.heap.observe_local(scope.frame, name)
-                return self.heap.read(scope.frame, name)
+            if name in scope.current or name in scope.names:
+                return self._load_local(scope, name)
             scope = scope.parent
         function = self.scope.function
+        assigned = only(self.heap.unknown) if (None, name) in self.heap.unstable else NOTHING
         for namespace in (list_captured(function), function.__globals__, vars(builtins)):
             if name in namespace:
-                return self.heap.summarize((function, name), [namespace[name]])
-        raise UnknownUseError
+                return assigned | self.heap.summarize((function, name), [namespace[name]])
+        return self.heap.escape(NOTHING)
+
+    def _load_local(self, scope: Scope, name: str) -> Value:
+        heap = self.heap
+        if name not in scope.current or (scope.frame, name) in heap.unstable:
+            heap.observe_local(scope.frame, name)
+            return heap.read(scope.frame, name)
+        value = scope.current[name]
+        for code in heap.open_iterators[scope.depth :]:
+            code.checks[scope.frame, name, value] = partial(self._check_local, scope, name, value)
+        return value
+
+    def _check_local(self, scope: Scope, name: str, expected: Value) -> None:
+        """An iterator reads a local when it is used, which may be after another assignment."""
+        if not self._load_local(scope, name) <= expected:
+            self.heap.include(self.heap.unstable, [(scope.frame, name)])
+
+    def forget(self, names: Iterable[str]) -> None:
+        for name in names:
+            self.scope.current.pop(name, None)
+
+    def branch(self, branches: Sequence[Callable[[], object]]) -> None:
+        before, ends = self.scope.current, []
+        for execute in branches:
+            self.scope.current = dict(before)
+            execute()
+            ends.append(self.scope.current)
+        known = set(ends[0]).intersection(*ends)
+        self.scope.current = {name: unite(end[name] for end in ends) for name in known}
+
+    def define(self, definition: Function) -> Value:
+        """Return a local function. Its parts are the defaults of its parameters."""
+        self.closures[function := self.heap.create(definition, FunctionType, definition)] = self.scope
+        own = definition.args
+        positional = zip(reversed([*own.posonlyargs, *own.args]), reversed(own.defaults), strict=False)
+        for parameter, default in (*positional, *zip(own.kwonlyargs, own.kw_defaults, strict=True)):
+            if default is not None:
+                self.heap.add(function, parameter.arg, self.evaluate(default))
+        return only(function)
 
     # -- attributes
 
-    def read_attribute(self, owner: Summary, name: str, site: ast.AST) -> Value:
+    def read_attribute(self, owner: Summary, name: str, site: Hashable) -> Value:
         heap, cls = self.heap, owner.cls
-        if name.startswith("__") or cls in (Iterator, MethodType, FunctionType):
-            raise UnknownUseError
+        if name == "__name__" and cls is Code:
+            return STR | heap.fail(AttributeError)
+        if name.startswith("__") or cls in (Iterator, MethodType, FunctionType, partial, Unknown):
+            return heap.escape(only(owner) | heap.get(owner, Part.SOURCE))
         if cls is Code:
             return self._read_static(owner, name, site)
         if cls in ATOMS or cls in VIEWS or (owner.is_container and not hasattr(cls, "_fields")):
@@ -196,9 +317,9 @@ class Expressions(ABC):
             return own
         if name in members and type(members[name]) is not MemberDescriptorType:
             return own | self.bind(owner, members[name], site)
-        return own | heap.fail()
+        return own | heap.fail(AttributeError)
 
-    def _read_of_builtin(self, owner: Summary, name: str, site: ast.AST) -> Value:
+    def _read_of_builtin(self, owner: Summary, name: str, site: Hashable) -> Value:
         """A stored int may be a counter, and a stored list a deque."""
         if owner.cls is int and name == "value":
             return INT | self.heap.fail()
@@ -206,10 +327,10 @@ class Expressions(ABC):
         if callable(getattr(cls, name, None)):
             return self.heap.wrap(site, MethodType, owner, name)
         if owner.cls in (NoneType, str):
-            return self.heap.fail()
-        raise UnknownUseError
+            return self.heap.fail(AttributeError)
+        return self.heap.escape(only(owner))
 
-    def _read_of_singleton(self, owner: Summary, name: str, site: ast.AST) -> Value:
+    def _read_of_singleton(self, owner: Summary, name: str, site: Hashable) -> Value:
         """Read an attribute of the model, a node, or a member of an enum."""
         heap, members = self.heap, self.heap.stored.list_members(owner.cls)
         member = members.get(name)
@@ -225,33 +346,47 @@ class Expressions(ABC):
         if len(constants) == len(owner.samples):
             return own
         if name not in members and any(hasattr(one, name) for one in owner.samples if name not in vars(one)):
-            raise UnknownUseError
+            return heap.escape(only(owner))
         return own | (self.bind(owner, member, site) if name in members else heap.fail())
 
-    def _read_static(self, owner: Summary, name: str, site: ast.AST) -> Value:
+    def _read_static(self, owner: Summary, name: str, site: Hashable) -> Value:
         code = owner.constant
         if type(code) is ModuleType:
             members = vars(code)
         elif isinstance(code, type):
             members = self.heap.stored.list_members(code)
             members = members | dict(code.__members__) if isinstance(code, EnumType) else members
+        elif isinstance(code, Logger) and name not in vars(code):  # its methods use nothing of a logger
+            members = self.heap.stored.list_members(type(code))
         else:
-            raise UnknownUseError
-        if code is dict and name == "fromkeys":
-            return self.heap.summarize((owner, name), [dict.fromkeys])
+            members = {}
         if name not in members:
-            raise UnknownUseError
-        if type(member := members[name]) is staticmethod:
-            return self.bind(owner, member, site)
+            return self.heap.escape(only(owner))
+        member = members[name]
+        if type(member) is ClassMethodDescriptorType:  # such as `dict.fromkeys`
+            member = getattr(code, name)
+        elif isinstance(code, Logger) and not find_behavior(member):
+            return self.heap.escape(only(owner))
+        elif type(member) is classmethod:
+            return self.bind(owner, member.__func__, site)
+        elif type(member) is staticmethod:
+            member = member.__func__
         return self.heap.summarize((owner, name), [member])
 
-    def bind(self, owner: Summary, member: Any, site: ast.AST) -> Value:
+    def bind(self, owner: Summary, member: Any, site: Hashable) -> Value:
         """Return what an instance gets for a member of its class."""
+        heap = self.heap
         if type(member) is FunctionType:
-            return self.heap.wrap(site, MethodType, owner, member)
+            return heap.wrap(site, MethodType, owner, member)
         if type(member) is property:
             return self.call(self.bind(owner, member.fget, site), Call(site))
-        return self.heap.summarize(id(member), [member.__func__ if type(member) is staticmethod else member])
+        if type(member) is _lru_cache_wrapper:
+            return self.bind(owner, member.__wrapped__, site)
+        if type(member) is classmethod:
+            return unite(self.bind(cls, member.__func__, site) for cls in heap.stored.summarize([owner.cls]))
+        value = heap.summarize(id(member), [member.__func__ if type(member) is staticmethod else member])
+        is_descriptor = hasattr(type(member), "__get__") and type(member) is not staticmethod
+        return heap.escape(only(owner) | value) if is_descriptor else value
 
     # -- items
 
@@ -260,14 +395,16 @@ class Expressions(ABC):
         if container.cls in DICTS:
             heap.hash(keys)
             if container.cls is defaultdict and not self._has_key(container, node):
-                heap.write(container, part, self.create_default(container, node), "default", node.slice)
+                heap.write(
+                    container, part, self.create_default(container, node), Calls("default"), node.slice
+                )
                 heap.note_insertion(container, keys)
                 return heap.get(container, part)
             if container.cls is not Counter and not self._has_key(container, node):
-                heap.fail()
+                heap.fail(KeyError)
             return heap.read(container, part, node.slice) | (INT if container.cls is Counter else NOTHING)
-        if container.cls is Code:
-            raise UnknownUseError
+        if container.cls in (Code, Unknown) or has_unknown(keys):
+            return heap.escape(only(container) | keys)
         heap.observe(only(container))
         if isinstance(part, int) and part < (container.length or 0):
             return heap.read(container, part)
@@ -279,12 +416,14 @@ class Expressions(ABC):
             return only(container)
         return heap.collect(node, tuple if issubclass(container.cls, tuple) else list, items)
 
-    def create_default(self, container: Summary, site: ast.AST) -> Value:
+    def create_default(self, container: Summary, site: Hashable) -> Value:
         if container.cls is not defaultdict:
             return NOTHING
-        factories = {sample.default_factory for sample in container.samples} or {container.constant}
-        if not factories <= {int, list, set, dict}:
-            raise UnknownUseError
+        factories = [sample.default_factory for sample in container.samples] or [container.constant]
+        if not all(
+            any(factory is cls for cls in (int, list, set, dict, deque, Counter)) for factory in factories
+        ):
+            return self.heap.escape(only(container) | self.heap.summarize((container, site), factories))
         return self.call(self.heap.stored.summarize(factories), Call(site))
 
     def _has_key(self, container: Summary, node: ast.Subscript) -> bool:
@@ -336,17 +475,26 @@ class Expressions(ABC):
         heap = self.heap
         counts = unite(heap.read(one) for one in sources | only(counter) if one.cls in DICTS)
         if not counts <= INT:
-            raise UnknownUseError
+            heap.escape(only(counter) | sources)
         heap.hash(keys := heap.iterate(sources))
-        heap.write(counter, Part.ANY, INT, Mode.ORDERED)
+        heap.write(counter, Part.ANY, INT, Basic.ORDERED)
         heap.note_insertion(counter, keys, heap.find_orders(sources))
 
     def combine_counts(self, counter: Summary, others: Value) -> None:
         """Apply `+=` or `-=`, which also remove the keys without a positive count."""
         if not are_all(others, *DICTS):
-            raise UnknownUseError
+            self.heap.escape(only(counter) | others)
         self.add_counts(counter, others)
         self.heap.note_removal(counter)
+
+    def spread(self, call: Call, value: Value) -> None:
+        """Add the items of `*value` to the arguments of a call."""
+        heap, lengths = self.heap, {one.length for one in value}
+        heap.observe(value)
+        if call.further is None and len(lengths) == 1 and (length := lengths.pop()) is not None:
+            call.arguments += [unite(heap.read(one, position) for one in value) for position in range(length)]
+        else:
+            call.further = (call.further or NOTHING) | heap.iterate(value) | heap.fail()
 
     def unpack(self, value: Value, count: int) -> list[Value]:
         heap = self.heap
@@ -366,7 +514,10 @@ class Expressions(ABC):
                 return self._evaluate_operands(node)
             case ast.IfExp(condition, body, other):
                 self.test(condition)
-                return self.evaluate(body) | self.evaluate(other)
+                results: list[Value] = []
+                cases = ((True, body), (False, other))
+                self.branch([partial(self._evaluate_if, condition, *case, results) for case in cases])
+                return unite(results)
             case ast.UnaryOp(ast.Not(), operand):
                 self.test(operand)
                 return BOOL
@@ -382,21 +533,34 @@ class Expressions(ABC):
                 values = list(map(self.evaluate, nodes))
                 for index, comparison in enumerate(comparisons):
                     self._compare(comparison, values[index], values[index + 1], nodes[index])
-                return BOOL
+                self.forget(find_bound(*others[1:]))
+                return BOOL | self._find_compared(comparisons, values)
             case ast.JoinedStr(pieces):
                 return STR | unite(map(self.evaluate, pieces))
             case ast.FormattedValue(shown, _, specification):
-                self.heap.observe_whole(self.evaluate(shown))
+                self.format(self.evaluate(shown), node)
                 return self.evaluate(specification) | self.heap.fail() if specification else STR
         return self.evaluate_control(node)
 
+    def _evaluate_if(self, condition: ast.expr, outcome: bool, node: ast.expr, results: list[Value]) -> None:
+        self.assume(condition, outcome)
+        results.append(self.evaluate(node))
+
     def _evaluate_operands(self, node: ast.BoolOp) -> Value:
-        before, result = dict(self.scope.current), NOTHING
-        for operand in node.values:
+        first, *others = node.values
+        result = self.test(first)
+        before = dict(self.scope.current)
+        for previous, operand in zip(node.values, others, strict=False):
+            self.assume(previous, isinstance(node.op, ast.And))
             result |= self.test(operand)
-            self.assume(operand, isinstance(node.op, ast.And))
-        self.scope.current = {name: before[name] for name in self.scope.current}  # `:=` removes a name
+        self.scope.current = before
+        self.forget(find_bound(*others))
         return result
+
+    def _find_compared(self, comparisons: list[ast.cmpop], operands: list[Value]) -> Value:
+        """The `==` of an unknown object may return anything."""
+        is_rich = not all(isinstance(one, ast.Is | ast.IsNot | ast.In | ast.NotIn) for one in comparisons)
+        return only(self.heap.unknown) if is_rich and has_unknown(unite(operands)) else NOTHING
 
     def _compare(self, operator: ast.cmpop, left: Value, right: Value, left_node: ast.expr) -> None:
         heap, both = self.heap, left | right
@@ -407,7 +571,7 @@ class Expressions(ABC):
             heap.compare(both)
             is_equality = isinstance(operator, ast.Eq | ast.NotEq)
             if not (is_equality or both <= NUMBERS or are_all(both, *SETS) or heap.is_totally_ordered(both)):
-                heap.fail()
+                heap.fail(TypeError)
 
     def _test_membership(self, item: Value, container: Summary, item_node: ast.expr) -> None:
         heap = self.heap
@@ -422,8 +586,12 @@ class Expressions(ABC):
         elif container.cls in (str, bytes, Code):
             heap.fail()
 
-    def operate(self, site: ast.AST, operator: ast.operator, left: Value, right: Value) -> Value:
+    def operate(self, site: Hashable, operator: ast.operator, left: Value, right: Value) -> Value:
         heap, both = self.heap, left | right
+        if has_unknown(both):
+            return heap.escape(both)
+        if left == STR and isinstance(operator, ast.Mod):
+            return self.format(right, site) | heap.fail()
         if both & NONE and not left & STR:
             heap.fail()
             both -= NONE
@@ -449,7 +617,7 @@ class Expressions(ABC):
             self.merge(result := heap.create(site, dict), both)
             return only(result)
         if not all(one.cls in (list, tuple) for one in both - INTEGERS):
-            raise UnknownUseError
+            return heap.escape(both)
         items, orders = heap.iterate(both - INTEGERS), heap.find_orders(both)
         numbers = NUMBERS if left & INTEGERS and right & INTEGERS else NOTHING
         return numbers | unite(heap.collect(site, one.cls, items, orders) for one in both - INTEGERS)

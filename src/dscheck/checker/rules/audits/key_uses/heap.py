@@ -10,12 +10,23 @@ from collections import OrderedDict, defaultdict
 from collections.abc import Hashable, ItemsView, Iterable, Iterator, KeysView, ValuesView
 from contextlib import contextmanager
 from enum import Enum, EnumType
+from types import FunctionType
 from typing import Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.rules.audits.key_uses.loops import Access, Exit, Loop, Mode
-from dscheck.checker.rules.audits.key_uses.stored import Stored
+from dscheck.checker.notation.run import Disabled
+from dscheck.checker.rules.audits.key_uses.loops import (
+    Access,
+    Assigns,
+    Attempt,
+    Basic,
+    Exit,
+    LazyCode,
+    Loop,
+    Mode,
+)
+from dscheck.checker.rules.audits.key_uses.stored import MAX_DEPTH, Stored
 from dscheck.checker.rules.audits.key_uses.summaries import (
     ATOMS,
     DICTS,
@@ -30,16 +41,24 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Part,
     Parts,
     Summary,
-    UnknownUseError,
+    UnboundedUseError,
+    Unknown,
     Value,
     are_all,
+    has_unknown,
     only,
     select_iterators,
     unite,
 )
+from dscheck.common.errors import ModelError
 
 _MAX_ACCESSES: Final = 100_000
 """This ends the analysis of code with too many paths of calls."""
+_USUAL_ERRORS: Final = (
+    *(TypeError, ValueError, LookupError, AttributeError, ArithmeticError),
+    *(RuntimeError, ModelError),
+)
+"""What an operation of Python or of the notation may raise."""
 
 
 class Heap:
@@ -48,9 +67,19 @@ class Heap:
         self.observed: set[str] = set()
         self.growth = self._access_count = 0
         self.frame = Summary(Frame)
-        """That of the running function or comprehension."""
+        """The locals of the running function or comprehension."""
         self.loops: list[Loop] = []
-        """Those that are running, also in the callers."""
+        """The running loops, also of the callers."""
+        self.attempts: list[Attempt] = []
+        self.open_iterators: list[LazyCode] = []
+        """The iterators whose code is being analysed."""
+        self.listed: set[str] = set()
+        """The orders of what the running operation has iterated over, apart from those of its operands."""
+        self.unknown = Summary(Unknown)
+        """Whatever unknown code returns or stores, which includes all that has escaped."""
+        self.escaped: set[Summary] = set()
+        self.unstable: set[tuple[Hashable, str]] = set()
+        """The frames and names of the locals that other code may assign or read at any time."""
         self.network = Summary(list)
         """The messages that the method sends."""
         self.shrunk: set[Summary] = set()
@@ -60,7 +89,7 @@ class Heap:
         self._added: defaultdict[Summary, Parts] = defaultdict(dict)
         self._orders: defaultdict[Hashable, set[str]] = defaultdict(set)
         """By the summary of a container, or by a frame and the name of a local."""
-        self._open_iterators = 0
+        self._lazy_codes: defaultdict[Summary, LazyCode] = defaultdict(LazyCode)
         self._used_by_iterators: set[Summary] = set()
 
     # -- creation
@@ -99,14 +128,17 @@ class Heap:
 
     # -- parts
 
-    def get(self, summary: Summary, part: Hashable = Part.ANY) -> Value:
-        """Return a part, without counting that as an access."""
-        found = unite(
+    def _peek(self, summary: Summary, part: Hashable = Part.ANY) -> Value:
+        return unite(
             value
             for parts in (self.stored.list_parts(summary), self._added.get(summary, {}))
             for name, value in parts.items()
             if name == part or (Part.ANY in (name, part) and Part.KEYS not in (name, part))
         )
+
+    def get(self, summary: Summary, part: Hashable = Part.ANY) -> Value:
+        """Return a part, without counting that as an access."""
+        found = self._peek(summary, part)
         for loop in self.loops:
             if loop.is_shared(summary):
                 loop.outer |= found
@@ -114,13 +146,14 @@ class Heap:
 
     def add(self, summary: Summary, part: Hashable, value: Value) -> None:
         """Extend a part, without counting that as an access."""
-        # An iterator is analysed where it is created, so it must not be kept for later.
-        if part is not Part.SOURCE and select_iterators(value):
-            raise UnknownUseError
-        self._extend(summary, part, value)
+        if part is not Part.SOURCE and summary.cls is not Frame:
+            self.observe(select_iterators(value))  # it may be used in parts
+        if not value <= (known := self._added[summary].get(part, NOTHING)):
+            self._added[summary][part] = known | value
+            self.growth += 1
         # Of 1 and True, a set or dict keeps the one that comes first.
         if (summary.cls in SETS or part is Part.KEYS) and self._mixes_numbers(self._added[summary].get(part)):
-            raise UnknownUseError
+            self.observed.update(self.listed, *(loop.orders for loop in self.loops))
 
     def _mixes_numbers(self, value: Value | None) -> bool:
         """Return whether it may have numbers of several classes, itself or at one position of its tuples."""
@@ -131,41 +164,40 @@ class Heap:
         columns = (unite(self.get(one, position) for one in tuples) for position in positions)
         return any(len(part & NUMBERS) > 1 for part in (value, *columns))
 
-    def pass_argument(self, frame: Summary, name: str, value: Value) -> None:
-        self.observe(select_iterators(value))  # the callee may use it in parts
-        self._extend(frame, name, value)
-
-    def _extend(self, summary: Summary, part: Hashable, value: Value) -> None:
-        if not value <= (known := self._added[summary].get(part, NOTHING)):
-            self._added[summary][part] = known | value
-            self.growth += 1
+    def include(self, members: set[Any], new: Iterable[Any]) -> None:
+        """Extend a set that an earlier part of the method may depend on."""
+        size = len(members)
+        members.update(new)
+        self.growth += len(members) - size
 
     def read(self, summary: Summary, part: Hashable = Part.ANY, key: ast.expr | None = None) -> Value:
         """`key` is the expression that selects an entry of a dict."""
-        self._note(summary, Access(part, Mode.READ, False), key)
+        self._note(summary, Access(part, Basic.READ, False), key)
         return self.get(summary, part)
 
     def write(
-        self, summary: Summary, part: Hashable, value: Value, mode: Hashable, key: ast.expr | None = None
+        self, summary: Summary, part: Hashable, value: Value, mode: Mode, key: ast.expr | None = None
     ) -> None:
         is_constant = summary.samples and not (summary.labels or issubclass(summary.cls, Model | Node))
-        if is_constant or summary.cls is Code:
-            raise UnknownUseError
+        if is_constant or summary.cls in (Code, Unknown):
+            self.escape(only(summary) | value)
         self._note(summary, Access(part, mode, True), key)
         self.add(summary, part, value)
 
     def _note(self, summary: Summary, access: Access, key: ast.expr | None) -> None:
         self._access_count += 1
         if self._access_count > _MAX_ACCESSES:
-            raise UnknownUseError
-        if self._open_iterators:
+            raise UnboundedUseError
+        for attempt in self.attempts:
+            attempt.used.add(summary)
+        if self.open_iterators:
             self._used_by_iterators.add(summary)
         for loop in self.loops:
             mode = access.mode
             if summary.cls in DICTS and loop.is_key(self.frame, key):
-                mode = Mode.OWN_KEY
-            elif isinstance(mode, ast.expr) and not loop.is_invariant(self.frame, mode):
-                mode = Mode.ORDERED
+                mode = Basic.OWN_KEY
+            elif isinstance(mode, Assigns) and not loop.is_invariant(self.frame, mode.expression):
+                mode = Basic.ORDERED
             if loop.is_shared(summary):
                 loop.accesses[summary].add(access._replace(mode=mode))
 
@@ -177,9 +209,7 @@ class Heap:
         self.add_orders(summary, set(orders).union(*running))
 
     def note_removal(self, summary: Summary) -> None:
-        if summary not in self.shrunk:
-            self.shrunk.add(summary)
-            self.growth += 1
+        self.include(self.shrunk, [summary])
 
     def resolve_views(self, value: Value) -> Value:
         return unite(self.get(one, Part.SOURCE) if one.cls in VIEWS else only(one) for one in value)
@@ -187,11 +217,14 @@ class Heap:
     def read_size(self, value: Value) -> None:
         for summary in self.resolve_views(value):
             if summary.is_container:
-                self._note(summary, Access(Part.ANY, Mode.READ, False), None)
+                self._note(summary, Access(Part.ANY, Basic.READ, False), None)
+            elif summary.cls is Unknown:
+                self.escape(only(summary))
 
     def iterate(self, value: Value) -> Value:
         """Return the items that a loop would get."""
         self.read_size(value)
+        self.listed |= self.find_orders(value)
         return unite(map(self.get_items, value))
 
     def get_items(self, summary: Summary) -> Value:
@@ -204,15 +237,16 @@ class Heap:
             values = unite(map(self.get, dicts))
             return values if cls is ValuesView else self.create_tuple((ItemsView, summary), [keys, values])
         if summary.is_iterator:  # this uses it up
-            self._note(summary, Access(Part.ANY, Mode.ORDERED, True), None)
+            self._note(summary, Access(Part.ANY, Basic.ORDERED, True), None)
+            self._replay(self._lazy_codes[summary])
         if summary.is_container or summary.is_iterator:
             return self.get(summary)
         if cls in (range, bytes, str):
             return STR if cls is str else INT
         if type(summary.constant) is EnumType:
             return self.summarize(summary, summary.constant)
-        if cls is Code or issubclass(cls, Enum):
-            raise UnknownUseError
+        if cls in (Code, Unknown) or issubclass(cls, Enum):
+            return self.escape(only(summary))
         return self.fail()
 
     def walk(self, value: Value) -> Iterator[Summary]:
@@ -220,10 +254,21 @@ class Heap:
         pending, seen = list(value), set(value)
         while pending:
             yield (summary := pending.pop())
-            if summary.cls not in ATOMS and not issubclass(summary.cls, Model | Node):
+            if summary.cls not in ATOMS and not issubclass(summary.cls, Model | Node | Unknown):
                 parts = (self.read(summary) | self.get(summary, Part.KEYS)) - seen
                 seen |= parts
                 pending += parts
+
+    def list_reachable(self, value: Iterable[Summary]) -> set[Summary]:
+        """Return a value with all its parts, other than those of the model, nodes and bound functions."""
+        pending = list(reached := set(value))
+        while pending:
+            summary = pending.pop()
+            if not issubclass(summary.cls, Model | Node) and type(summary.constant) is not FunctionType:
+                parts = (self._peek(summary) | self._peek(summary, Part.KEYS)) - reached
+                reached |= parts
+                pending += parts
+        return reached
 
     # -- orders
 
@@ -233,6 +278,8 @@ class Heap:
             orders.update(self._orders.get(summary, ()))
             if summary.cls in DICTS and summary.cls is not OrderedDict:
                 orders |= summary.labels
+            elif summary.cls is Unknown:
+                orders.update(summary.labels, self._orders.get(self.unknown, ()))
         return orders
 
     def add_orders(self, subject: Hashable, orders: Iterable[str]) -> None:
@@ -248,27 +295,38 @@ class Heap:
         self.observed.update(self._orders.get((frame, name), ()))
 
     def observe_whole(self, value: Value) -> None:
-        self.observe(frozenset(self.walk(value)))
+        self.observe(contents := frozenset(self.walk(value)))
+        if has_unknown(contents):
+            self.escape(value)
 
     def compare(self, value: Value) -> None:
         """Observe the orders that `==` and `hash` depend on."""
-        self.observe(frozenset(one for one in self.walk(value) if one.is_sequence or one.cls is OrderedDict))
+        if has_unknown(self.keep(value)):
+            self.escape(value)
+            self.observed |= self.listed
+
+    def keep(self, value: Value) -> Value:
+        """Observe the orders that a state records if it has this value. Return the value with its parts."""
+        contents = frozenset(self.walk(value))
+        self.observe(frozenset(one for one in contents if one.is_sequence or one.cls is OrderedDict))
+        return contents
 
     def hash(self, value: Value) -> None:
         self.compare(value)
         if any(one.cls.__hash__ is None for one in self.walk(value)):
-            self.fail()
+            self.fail(TypeError)
 
-    def is_totally_ordered(self, value: Value) -> bool:
+    def is_totally_ordered(self, value: Value, depth: int = 0) -> bool:
         """Return whether `<` accepts any two of its objects, and only identical values are tied."""
-        if len({one.cls for one in value}) > 1:
+        if len({one.cls for one in value}) > 1 or depth > MAX_DEPTH:  # a summary may be its own part
             return False
         if not value or not are_all(value, tuple):
             return are_all(value, int, str, bytes, Node)
         length = max(one.length or 0 for one in value)
         has_lengths = all(one.length is not None for one in value)
         parts: Iterable[Hashable] = range(length) if has_lengths else [Part.ANY]
-        return all(self.is_totally_ordered(unite(self.get(one, part) for one in value)) for part in parts)
+        columns = (unite(self.get(one, part) for one in value) for part in parts)
+        return all(self.is_totally_ordered(column, depth + 1) for column in columns)
 
     def list_copies(self) -> Iterator[tuple[str, str]]:
         """Yield each order that a dict takes into the next state, with the label of its new holder.
@@ -281,10 +339,9 @@ class Heap:
             if issubclass(summary.cls, Model | Node):
                 held += [(f"{summary.cls.__name__}.{name}", value) for name, value in parts.items()]
         for label, value in held:
-            self.compare(value)
-            contents = frozenset(self.walk(value))
+            contents = self.keep(value)
             if any(isinstance(one.constant, ast.AST) for one in contents):  # a closure has more contents
-                raise UnknownUseError
+                raise UnboundedUseError
             yield from ((order, label) for order in self.find_orders(contents))
 
     # -- loops
@@ -302,12 +359,37 @@ class Heap:
             else:
                 self.observed |= loop.orders
 
+    def start_iterations(self, loop: Loop, iterable: Value, items: Value) -> None:
+        """So far, the loop has recorded the listing of its items, and the code of any iterator."""
+        for iterator in select_iterators(frozenset(loop.accesses)):  # only the body can compete for it
+            del loop.accesses[iterator]
+        loop.created.clear()
+        loop.orders = self.find_orders(iterable)
+        loop.outer.update(items)
+
     @contextmanager
-    def inside_iterator(self) -> Iterator[None]:
+    def creating_iterator(self, site: Hashable) -> Iterator[Summary]:
         """Enclose the code of an iterator, which really runs between the steps of its consumer."""
-        self._open_iterators += 1
-        yield
-        self._open_iterators -= 1
+        code = self._lazy_codes[iterator := self.create(site, Iterator)]
+        self.open_iterators.append(code)
+        with self.running(Loop()) as recorded:
+            yield iterator
+        self.open_iterators.pop()
+        self.include(code.effects.exits, recorded.exits)
+        self.include(code.effects.raised, recorded.raised)
+        for summary, accesses in recorded.accesses.items():
+            self.include(code.effects.accesses[summary], accesses)
+
+    def _replay(self, code: LazyCode) -> None:
+        for summary, accesses in code.effects.accesses.items():
+            for access in accesses:
+                self._note(summary, access, None)
+        for check in list(code.checks.values()):
+            check()
+        if Exit.ORDERED in code.effects.exits:
+            self.leave_loops(Exit.ORDERED)
+        for cls in code.effects.raised:
+            self.fail(cls)
 
     def note_change_between_items(self, changed: Summary, iterables: Value) -> None:
         """As in `taken.update(m for m in bag if not taken)`, an iterator may see the earlier changes."""
@@ -318,7 +400,27 @@ class Heap:
         for loop in self.loops:
             loop.exits.add(way)
 
-    def fail(self) -> Value:
+    def fail(self, *classes: type) -> Value:
         """Note that an exception is possible here."""
-        self.leave_loops(Exit.FAILURE)
+        for cls in classes or _USUAL_ERRORS:
+            depth = 0
+            for attempt in reversed(self.attempts):
+                attempt.orders[cls] |= self.listed
+                attempt.loops[cls].update(self.loops[attempt.depth :])
+                if issubclass(cls, attempt.caught):
+                    depth = attempt.depth
+                    break
+            for loop in self.loops[depth:]:
+                loop.exits.add(Exit.DISABLED if cls is Disabled else Exit.FAILURE)
+                loop.raised.add(cls)
         return NOTHING
+
+    # -- unknown code
+
+    def escape(self, value: Value) -> Value:
+        """Note that unknown code runs here, and gets a value. Return its result; see escapes.py."""
+        self.include(self.escaped, value)
+        self.add_orders(self.unknown, set().union(*(loop.orders for loop in self.loops)))
+        self.leave_loops(Exit.ORDERED)
+        self.fail(BaseException)
+        return only(self.unknown)

@@ -12,42 +12,65 @@ from __future__ import annotations
 
 import ast
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import NamedTuple
 
-from dscheck.checker.rules.audits.key_uses.summaries import Part, Summary
+from dscheck.checker.notation.constants import VariableOwner
+from dscheck.checker.rules.audits.key_uses.summaries import Frame, Part, Summary, Value
 
 
-class Mode(Enum):
-    """A mode may also be the name of a method such as `add`, or the expression that is assigned."""
-
+class Basic(Enum):
     READ = auto()
     OWN_KEY = auto()
     SUM = auto()
     ORDERED = auto()
 
 
-class Exit(Enum):
-    """An exit may also be the text of the constant that is returned."""
+@dataclass(frozen=True)
+class Calls:
+    """The mode of a method whose calls commute with each other, such as `add`."""
 
+    method: str
+
+
+@dataclass(frozen=True)
+class Assigns:
+    """The mode of an assignment. It commutes with itself if its expression is invariant."""
+
+    expression: ast.expr
+
+
+Mode = Basic | Calls | Assigns
+
+
+class Exit(Enum):
     FAILURE = auto()
-    """An exception, or a violated invariant. Either ends the search."""
+    """An exception, or a violated invariant. Either ends the search, unless an `Attempt` catches it."""
     DISABLED = auto()
     BREAK = auto()
     ORDERED = auto()
-    """One whose effect depends on the iteration."""
+    """An exit whose effect depends on the iteration."""
+
+
+@dataclass(frozen=True)
+class Returns:
+    """The exit by `return` with a constant."""
+
+    text: str
 
 
 class Access(NamedTuple):
     part: Hashable
-    mode: Hashable
+    mode: Mode
     is_write: bool
 
 
 @dataclass(eq=False)
 class Loop:
+    """What the iterations of a loop do. Without orders, it only records the effects of some code."""
+
     frame: Summary | None = None
     bound: frozenset[str] = frozenset()
     """The locals that it assigns."""
@@ -58,9 +81,11 @@ class Loop:
     """The text of that dict's expression."""
     created: set[Summary] = field(default_factory=set)
     outer: set[Summary] = field(default_factory=set)
-    """Those that an iteration has got from outside, even if it creates some of their objects too."""
+    """The summaries that an iteration has got from outside, even if it creates some of their objects too."""
     accesses: defaultdict[Summary, set[Access]] = field(default_factory=lambda: defaultdict(set))
-    exits: set[Hashable] = field(default_factory=set)
+    exits: set[Exit | Returns] = field(default_factory=set)
+    raised: set[type] = field(default_factory=set)
+    """The classes of the exceptions that may leave it. BaseException stands for any."""
 
     def is_shared(self, summary: Summary) -> bool:
         """Return whether several iterations may use one of its objects."""
@@ -88,5 +113,41 @@ class Loop:
         for summary, accesses in self.accesses.items():
             for part in {access.part for access in accesses if access.is_write}:
                 modes = {one.mode for one in accesses if part is Part.ANY or one.part in (part, Part.ANY)}
-                if may_skip or len(modes) > 1 or Mode.ORDERED in modes:
+                if may_skip or len(modes) > 1 or Basic.ORDERED in modes:
                     yield summary, part
+
+
+@dataclass(eq=False)
+class Attempt:
+    """The body of a `try` or `with`, whose exceptions need not end the search."""
+
+    depth: int
+    """The number of loops around it."""
+    caught: tuple[type, ...] = ()
+    """The exceptions that surely do not leave it."""
+    orders: defaultdict[type, set[str]] = field(default_factory=lambda: defaultdict(set))
+    """By the class of an exception: the orders of the containers whose listing it may interrupt."""
+    loops: defaultdict[type, set[Loop]] = field(default_factory=lambda: defaultdict(set))
+    """By the class of an exception: the loops that it may interrupt."""
+    used: set[Summary] = field(default_factory=set)
+
+    def list_held(self) -> Value:
+        """Return what an exception may refer to."""
+        return frozenset(one for one in self.used if not issubclass(one.cls, Frame | VariableOwner))
+
+    def list_interrupted(self, classes: tuple[type, ...]) -> set[str]:
+        """Return the orders that decide how far the body has got when it raises one of these exceptions."""
+        orders: set[str] = set()
+        for raised, loops in self.loops.items():
+            if any(issubclass(raised, cls) or issubclass(cls, raised) for cls in classes):
+                orders.update(self.orders[raised], *(loop.orders for loop in loops if raised in loop.raised))
+        return orders
+
+
+@dataclass(eq=False)
+class LazyCode:
+    """What the code of an iterator does. It is analysed where it is created, and runs where it is used."""
+
+    effects: Loop = field(default_factory=Loop)
+    checks: dict[Hashable, Callable[[], None]] = field(default_factory=dict)
+    """For each local of an enclosing function that it reads: a test that its value is still the same."""

@@ -5,32 +5,28 @@ An order matters if a method observes it, or copies it to a dict whose order mat
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator
 from functools import cache
 from itertools import product
-from operator import attrgetter, methodcaller
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import LOOKUPS, used_names
 from dscheck.checker.notation.properties import MONITORED, TEMPORAL
 from dscheck.checker.notation.run import name_holder
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.key_uses.heap import Heap
+from dscheck.checker.rules.audits.key_uses.mentions import find_mentions
 from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
-from dscheck.checker.rules.audits.key_uses.summaries import UnknownUseError, Value
+from dscheck.checker.rules.audits.key_uses.summaries import UnboundedUseError, Value
 from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, DERIVED, STEPS, Instance
-from dscheck.common.limits import raise_if_out_of_memory
-from dscheck.common.user_frames import nested_codes
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.instances import Process
     from dscheck.checker.rules.compiled_model import CompiledModel
 
 _WITHOUT_OWN_CODE: Final = (CONJUNCT, CONTINUATION, *DERIVED, TEMPORAL, *MONITORED)
-_BY_COMPUTED_NAME: Final = LOOKUPS | {"setattr", "methodcaller", "__getattribute__"}
 
 
 class _Uses(NamedTuple):
@@ -40,6 +36,8 @@ class _Uses(NamedTuple):
 
 
 class KeyUses:
+    """The dicts whose key order may matter in a model, and the methods that may use it."""
+
     def __init__(self, system: CompiledModel, skipped: Container[str] = ()) -> None:
         """`skipped` names the methods that are known to get no dict with a lost order."""
         self._system, self._layout, self._skipped = system, system.model.layout, skipped
@@ -64,14 +62,14 @@ class KeyUses:
         kept = {target for source, target in copies if source != target and self._keeps_order(target)}
         relevant = _close(observed | kept, {(target, source) for source, target in copies})
         self.labels = relevant & _close(filter(self._is_lost, relevant), copies)
-        """Those whose order matters, and is lost or may come from one that is."""
+        """The dicts whose key order a method may observe, although states do not record it or its source."""
         self.observers = {name for name, one in uses if one.observed & self.labels}
         self.methods = self.observers | {
             name for name, one in uses if any(self.labels.issuperset(copy) for copy in one.copies)
         }
 
     def list_lost(self) -> frozenset[str]:
-        """Return those of `labels` that the states must record. The audit's runs may add some."""
+        """Return the `labels` that the states must record. The audit's runs may add some."""
         return frozenset(filter(self._is_lost, self.labels))
 
     def may_spread(self) -> bool:
@@ -110,35 +108,32 @@ class KeyUses:
             if has_own_code and instance.name not in self._skipped:
                 groups[instance.name, instance.source].append(instance)
         for (name, source), instances in groups.items():
-            for process in vars(source).get("processes", [None]):
-                try:
-                    yield name, self._interpret(instances, process)
-                except Exception as error:  # besides UnknownUseError, the user's objects may raise anything
-                    raise_if_out_of_memory(error)
-                    named = self._list_named(instances[0], process)
-                    is_step = instances[0].kind in STEPS
-                    yield (
-                        name,
-                        _Uses(named, set(product(named, named | self._messages)) if is_step else set()),
-                    )
+            if processes := vars(source).get("processes"):
+                yield from ((name, self._analyze(instances, process)) for process in processes)
+            else:
+                yield name, self._analyze(instances, None)
 
-    def _interpret(self, instances: list[Instance], process: Any) -> _Uses:
+    def _analyze(self, instances: list[Instance], process: Process | None) -> _Uses:
+        try:
+            return self._interpret(instances, process)
+        except (UnboundedUseError, RecursionError):
+            return self._estimate(instances[0], process)
+
+    def _interpret(self, instances: list[Instance], process: Process | None) -> _Uses:
         heap, kind = Heap(self._stored), instances[0].kind
         function = process.function if process else instances[0].source
         if kind in ("refines", CONDITION) or type(function) is not FunctionType:
-            raise UnknownUseError
+            raise UnboundedUseError
         if process is None:
             arguments = self._summarize_arguments(heap, instances)
         elif any(map(self._list_packed, self._label_frames(process))):
-            raise UnknownUseError
+            raise UnboundedUseError
         else:
             arguments = list(map(self._stored.summarize, zip(*process.instances, strict=True)))
         if process is None or not process.is_of_node:
             arguments.insert(0, self._stored.summarize([self._system.model]))
-        result = Interpreter(heap, function, is_invariant=kind == "always").run(arguments)
-        if kind == VIEW:
-            heap.observe_whole(result)
-        heap.compare(result)
+        interpreter = Interpreter(heap, function, is_invariant=kind == "always")
+        interpreter.run(arguments, heap.observe_whole if kind == VIEW else heap.compare)
         copies = set(heap.list_copies())
         return _Uses(heap.observed, copies)
 
@@ -151,35 +146,25 @@ class KeyUses:
         nodes = stored.summarize(one.delivery.dst if one.delivery else one.args[0] for one in instances)
         return [nodes, messages if first.delivery else heap.collect("batch", tuple, messages)]
 
-    def _label_frames(self, process: Any) -> set[str]:
+    def _label_frames(self, process: Process | None) -> set[str]:
         return {name_holder(place) for place, one in self._layout.processes.places.items() if one is process}
 
     @property
     def _messages(self) -> set[str]:
         return {type(one).__name__ for one in (*self._stored.sent, *self._stored.members) if one._packed}
 
-    def _list_named(self, instance: Instance, process: Any) -> set[str]:
-        """Return the labels of all that a method may read or write."""
-        words = self._list_words(process.function if process else instance.source)
-        variables = {
-            label for label in self._stored.variables if words is None or label.rpartition(".")[2] in words
-        }
-        return variables | self._messages | self._label_frames(process)
-
-    def _list_words(self, function: Any) -> set[str] | None:
-        """Return the names, also in strings, that a function and its callees have; None stands for all."""
-        code = self._layout.code
-        # A package that gets a node may use any of its variables, and so may a global `attrgetter`.
-        has_getter = any(type(visit.value) in (attrgetter, methodcaller) for visit in code.reached.values())
-        if has_getter or any(code.list_assumptions()):
-            return None
-        words: set[str] = set()
-        for called in code.list_called(function):
-            words |= used_names(called.__code__)
-            # A pattern such as `case Server(log=[])` has its names in a constant, and so has a format.
-            for nested in nested_codes(called.__code__):
-                words.update(re.findall(r"\w+", repr(nested.co_consts)))
-        return words if _BY_COMPUTED_NAME.isdisjoint(words) else None
+    def _estimate(self, instance: Instance, process: Process | None) -> _Uses:
+        """Take a method to observe all dicts that it may list, and to copy them to all that it may write."""
+        mentions = find_mentions(self._layout.code, process.function if process else instance.source)
+        used = self._messages | self._label_frames(process)
+        listed = set(used)
+        for label in self._stored.variables:
+            name = label.rpartition(".")[2]
+            if mentions is None or name in mentions.used:
+                used.add(label)
+                if mentions is None or name in mentions.listed or self._has_other_dicts(label):
+                    listed.add(label)
+        return _Uses(listed, set(product(listed, used)) if instance.kind in STEPS else set())
 
 
 def _is_built_in(function: Any) -> bool:

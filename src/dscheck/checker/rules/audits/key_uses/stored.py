@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from functools import cache, cached_property
+from fractions import Fraction
+from functools import _lru_cache_wrapper, cache, cached_property, partial
 from itertools import cycle, islice
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
+from logging import Logger
+from operator import attrgetter, itemgetter, methodcaller
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodDescriptorType, ModuleType
 from typing import Any, Final, Generic, NewType
 
 from dscheck._engine import Packed
@@ -33,7 +37,8 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     Part,
     Parts,
     Summary,
-    UnknownUseError,
+    UnboundedUseError,
+    Unknown,
     Value,
     unite,
 )
@@ -45,12 +50,18 @@ _IMITATED: Final[dict[type, type]] = {
     **dict.fromkeys((SortedSet, HashOrderedSet, ReadOnlySet), set),
     ReadOnlyDict: dict,
     ReadOnlyList: list,
+    Fraction: float,
 }
+"""The classes that are analysed like another one."""
 _CODE: Final = (type, FunctionType, BuiltinFunctionType, ModuleType, NewType)
+_WRAPPERS: Final = (partial, itemgetter, attrgetter, methodcaller, MethodDescriptorType, Logger)
+"""Outside the state, their instances count as code."""
 _KNOWN_BASES: Final = frozenset((*Model.__mro__, *Node.__mro__, *Message.__mro__, Generic))
-_MAX_DEPTH: Final = 12
+MAX_DEPTH: Final = 12
 """Objects that refer to each other would have summaries without end."""
-_CONSTRUCTORS: Final = ("__init__", "__post_init__", "__init_subclass__")
+FORMATTERS: Final = ("__repr__", "__str__", "__format__")
+_ANALYSED: Final = (*FORMATTERS, "__init__", "__post_init__", "__init_subclass__", "__enter__", "__exit__")
+"""The special methods whose calls the analysis follows."""
 
 
 class Stored:
@@ -67,17 +78,19 @@ class Stored:
             self._owners[type(owner)].append(owner)
         self._unique: dict[int, Summary] = {}
         self._selections: dict[Hashable, Summary] = {}
+        self.reached_labels: dict[Summary, set[str]] = {}
+        """A cache for escapes.py."""
         self._list_values = cache(lambda place: list(self._slots[place].cover_values().values()))
         self.list_parts = cache(self._list_parts)
         self.list_members = cache(list_class_members)
         self.read_variable = cache(self._read_variable)
-        self.check_class = cache(self._check_class)
+        self.is_known_class = cache(self._is_known_class)
 
     # -- the state
 
     @property
     def variables(self) -> Iterable[str]:
-        """Their labels."""
+        """The labels of the variables."""
         return self._places.keys()
 
     @cached_property
@@ -115,7 +128,7 @@ class Stored:
         value = self.summarize([sample for _, sample in entries], frozenset([label]))
         if all(place.within is not None for place in self._places.get(label, ())):  # each key has a place
             for keys in unite(self.list_parts(one).get(Part.KEYS, NOTHING) for one in value):
-                is_record = keys.cls not in ATOMS and not issubclass(keys.cls, Node | Code)
+                is_record = keys.cls not in ATOMS and not issubclass(keys.cls, Node | Code | Unknown)
                 keys.has_all_samples = is_record and all(map(is_plain, keys.samples))
         return value
 
@@ -151,8 +164,6 @@ class Stored:
     def summarize(
         self, objects: Iterable[Any], labels: frozenset[str] = frozenset(), depth: int = 0
     ) -> Value:
-        if depth > _MAX_DEPTH:
-            raise UnknownUseError
         by_class: defaultdict[type, list[Any]] = defaultdict(list)
         for one in {id(one): one for one in objects}.values():
             by_class[_IMITATED.get(type(one), type(one))].append(one)
@@ -160,9 +171,11 @@ class Stored:
         for cls, samples in by_class.items():
             if cls in ATOMS:
                 summaries |= ATOMS[cls]
-            elif issubclass(cls, _CODE):
+            elif issubclass(cls, _CODE) or (issubclass(cls, _WRAPPERS) and not labels):
                 for code in map(restore_builtin, samples):
                     summaries.add(self._unique.setdefault(id(code), Summary(Code, constant=code)))
+            elif cls is _lru_cache_wrapper:
+                summaries |= self.summarize((one.__wrapped__ for one in samples), labels, depth)
             else:
                 summaries.add(self._summarize_instances(cls, samples, labels, depth))
         return frozenset(summaries)
@@ -170,22 +183,24 @@ class Stored:
     def _summarize_instances(
         self, cls: type, samples: list[Any], labels: frozenset[str], depth: int
     ) -> Summary:
-        self.check_class(cls)
         if issubclass(cls, Model | Node):
-            if not all(one.layout is self.layout for one in samples) or cls not in self._owners:
-                raise UnknownUseError
+            is_own = cls in self._owners and all(one.layout is self.layout for one in samples)
+            if not (is_own and self.is_known_class(cls)):
+                raise UnboundedUseError
             return self._unique.setdefault(id(self._owners[cls]), Summary(cls, self._owners[cls]))
         if issubclass(cls, Message):
             labels |= {cls.__name__}
+        if depth > MAX_DEPTH or not self.is_known_class(cls):
+            return Summary(Unknown, samples, labels)
         has_length = issubclass(cls, tuple) and len(set(map(len, samples))) == 1
         return Summary(cls, samples, labels, length=len(samples[0]) if has_length else None, depth=depth)
 
-    def _check_class(self, cls: type) -> None:
-        """Raise UnknownUseError if an operator on its instances may run code."""
+    def _is_known_class(self, cls: type) -> bool:
+        """Return False if an operator on its instances may run code."""
         if cls in (tuple, *DICTS, *SETS, *LISTS):
-            return
+            return True
         if is_dataclass(cls) and not all(field.compare for field in fields(cls)):
-            raise UnknownUseError  # a set would keep the first of two equal records
+            return False  # a set would keep the first of two equal records
         is_named_tuple = issubclass(cls, tuple) and hasattr(cls, "_fields")
         for base in cls.__mro__:
             if base in _KNOWN_BASES or (base is tuple and is_named_tuple):
@@ -193,10 +208,11 @@ class Stored:
             if issubclass(cls, Enum) and (base.__module__ == "enum" or base in ATOMS):
                 continue
             if self.is_library(base.__module__):
-                raise UnknownUseError
+                return False
             for name, member in list_attributes(base):
-                if name.startswith("__") and name not in _CONSTRUCTORS and self.is_written(member, base):
-                    raise UnknownUseError
+                if name.startswith("__") and name not in _ANALYSED and self.is_written(member, base):
+                    return False
+        return True
 
     def is_written(self, method: Any, cls: type) -> bool:
         """Return whether a special method is the user's, and not generated for a record or enum."""
@@ -210,7 +226,7 @@ class Stored:
 
     def _list_parts(self, summary: Summary) -> Parts:
         children: defaultdict[Hashable, list[Any]] = defaultdict(list)
-        if not issubclass(summary.cls, Model | Node | Enum):
+        if not issubclass(summary.cls, Model | Node | Enum | Unknown):
             for sample in summary.samples:
                 for part, child in self._list_children(summary, sample):
                     children[part].append(child)
@@ -233,8 +249,9 @@ class Stored:
             slots = [name for name, member in members if type(member) is MemberDescriptorType]
             caches = ("_key", "_packed") if isinstance(sample, Message) else ()
             for name in (*getattr(sample, "__dict__", ()), *slots):
-                if name not in caches and hasattr(sample, name):
-                    yield name, getattr(sample, name)
+                if name not in caches:
+                    with suppress(AttributeError):  # an empty slot
+                        yield name, vars(sample)[name] if name not in slots else getattr(sample, name)
 
 
 def _flatten(values: Iterable[Any]) -> Iterator[Any]:

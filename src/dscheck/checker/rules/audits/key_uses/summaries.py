@@ -19,7 +19,11 @@ VIEWS: Final = (KeysView, ValuesView, ItemsView)
 
 
 class UnknownUseError(Exception):
-    """The code does something that the analysis has no rule for."""
+    """The analysis has no rule for a call. Its arguments then escape."""
+
+
+class UnboundedUseError(Exception):
+    """Unknown code may use any variable, or the analysis of a method takes too long."""
 
 
 class Part(Enum):
@@ -36,6 +40,10 @@ class Code:
     """The class of a summary whose `constant` is a function, class or module."""
 
 
+class Unknown:
+    """The class of a summary whose objects may run unknown code in any operation."""
+
+
 class Frame:
     """The class of a summary whose parts are local variables."""
 
@@ -49,7 +57,7 @@ class Summary:
     """Where the state has it."""
     constant: Any = None
     length: int | None = None
-    """That of a tuple, if it is known."""
+    """The length of a tuple, if it is known."""
     depth: int = 0
     """The number of objects around its samples."""
     has_all_samples: bool = False
@@ -66,6 +74,11 @@ class Summary:
     @property
     def is_container(self) -> bool:
         return self.is_sequence or self.cls in (*DICTS, *SETS)
+
+    @property
+    def is_mutable(self) -> bool:
+        is_frozen = getattr(getattr(self.cls, "__dataclass_params__", None), "frozen", False)
+        return not (is_frozen or self.cls in ATOMS or issubclass(self.cls, (tuple, frozenset, Enum, Code)))
 
 
 Value = frozenset[Summary]
@@ -93,6 +106,10 @@ def unite(values: Iterable[Value]) -> Value:
 
 def select_iterators(value: Value) -> Value:
     return frozenset(summary for summary in value if summary.is_iterator)
+
+
+def has_unknown(value: Iterable[Summary]) -> bool:
+    return any(summary.cls is Unknown for summary in value)
 
 
 def is_record_class(cls: type) -> bool:

@@ -1,0 +1,115 @@
+"""The analysis of key orders finds each use that CPython shows, and a fallback in it affects nothing else."""
+
+from functools import cache
+from itertools import permutations
+from textwrap import indent
+from typing import NamedTuple
+
+import pytest
+
+from dscheck._engine import Search
+from dscheck.checker.rules.audits.key_uses.selection import KeyUses
+from dscheck.checker.rules.system import System
+from model_checker.plain_python.comparison import load_model
+from model_checker.plain_python.key_use_bodies import HARMLESS, OBSERVING, PRELUDE, generate_body
+
+MODEL = """
+from dscheck import Model, action, always, choose, require, var
+
+class Uses(Model):
+    held: dict = var({})
+    answer: object = var(None)
+    is_asked: bool = var(False)
+
+    @action
+    def learn(self):
+        self.held[choose(("a", "b", "c"))] = choose((1, 2))
+"""
+ACTION = """
+    @action
+    def {name}(self):
+        require(self.is_asked)
+        self.answer = {name}(self.held)
+"""
+VALUES = ((1, 2, 2), (2, 1, 3))
+
+
+class Use(NamedTuple):
+    observes: bool
+    copies: bool
+    """Whether it observes, or the order of a dict in its result depends on that of the argument."""
+
+
+def write_functions(bodies):
+    start = "n, xs, s, e = 0, [], set(), {}\n"
+    functions = (
+        f"def use_{index}(d):\n{indent(start + body, '    ')}\n" for index, body in enumerate(bodies)
+    )
+    return "".join(functions)
+
+
+@cache
+def analyze(*bodies):
+    actions = "".join(ACTION.format(name=f"use_{index}") for index in range(len(bodies)))
+    with load_model(PRELUDE + write_functions(bodies) + MODEL + actions) as cls:
+        system = System(cls())
+        Search(system.rules, system, system.initial).breadth_first()
+        found = dict(KeyUses(system)._uses)
+    uses = [found[f"use_{index}"] for index in range(len(bodies))]
+    return [Use(bool(one.observed), bool(one.observed or one.copies)) for one in uses]
+
+
+def list_keys(value):
+    if isinstance(value, dict):
+        return [list(value)]
+    return [keys for part in value for keys in list_keys(part)] if isinstance(value, tuple) else []
+
+
+@cache
+def load_prelude():
+    exec(PRELUDE, namespace := {"__name__": __name__})
+    return namespace
+
+
+def run_in_python(body):
+    namespace = dict(load_prelude())
+    exec(write_functions([body]), namespace)
+    observes = copies = False
+    for values in VALUES:
+        results = []
+        for entries in permutations(zip("abc", values, strict=True)):
+            try:
+                results.append(namespace["use_0"](dict(entries)))
+            except Exception:
+                results.append(Exception)
+        observes |= any(result != results[0] for result in results)
+        copies |= any(list_keys(result) != list_keys(results[0]) for result in results)
+    return Use(observes, observes or copies)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("body", HARMLESS)
+def test_harmless_code_observes_no_order(body):
+    assert not run_in_python(body).observes
+    assert not analyze(*HARMLESS)[HARMLESS.index(body)].observes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("body", OBSERVING)
+def test_a_use_of_an_order_is_found(body):
+    assert run_in_python(body).observes
+    assert analyze(*OBSERVING)[OBSERVING.index(body)].observes
+
+
+def list_missed(seeds):
+    bodies = list(map(generate_body, seeds))
+    cases = zip(bodies, map(run_in_python, bodies), analyze(*bodies), strict=True)
+    return [
+        body for body, real, found in cases if real.observes > found.observes or real.copies > found.copies
+    ]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("first", range(0, 1000, 100))
+def test_no_use_in_generated_code_is_missed(first):
+    assert list_missed(range(first, first + 100)) == []
