@@ -239,7 +239,7 @@ class Slow(Model):
     ),
     "a library is not compiled": Case(
         "compiled runs",
-        "write this with plain data",
+        "rewrite this line, since it calls dumps",
         with_workers("        require(json.dumps(w.jobs) != '')  # here\n"),
         {"json.dumps(w.jobs) != ''": "w.jobs >= 0"},
     ),

@@ -110,8 +110,8 @@ def test_only_a_slow_search_reports_its_losses(load: Load) -> None:
         slow = explore(model, strict=True)
     assert "slow at" not in dict(quick.summary_rows())
     assert dict(slow.summary_rows())["slow at"] == (
-        f"slow0.py:{find_marked_line(UNCOMPILED)}: accept runs in Python, since it calls dumps, which is not "
-        "compiled; write this with plain data, built-in functions and your own helpers"
+        f"slow0.py:{find_marked_line(UNCOMPILED)}: accept runs in Python; "
+        "rewrite this line, since it calls dumps, which is not compiled"
     )
     assert "change" not in dict(slow.summary_rows())
     assert without_measurements(slow) == without_measurements(quick)  # with verdict, warnings and exit code
@@ -148,6 +148,12 @@ def test_at_most_three_lines_are_reported(load: Load) -> None:
     assert len(explore(load(with_set(steps)), profile=True).lost_paths) == 3
 
 
+def test_report_of_several_searches_has_the_losses_and_the_phases(load: Load) -> None:
+    source = UNCOMPILED.source + "\n    @always\n    def is_never_true(self):\n        return False\n"
+    report = str(explore(load(source), keep_going=True, profile=True))
+    assert report.count("slow at") == report.count("CPU time") == 1
+
+
 def test_profile_has_the_losses_in_its_json(load: Load) -> None:
     result = explore(load(UNCOMPILED.source), profile=True)
     (lost,) = result.to_json()["cost"]["lost_paths"]
@@ -157,7 +163,7 @@ def test_profile_has_the_losses_in_its_json(load: Load) -> None:
 
 @pytest.mark.parametrize("options", [{}, {"keep_going": True}, {"walks": 10**15, "workers": 1}])
 def test_progress_line_names_the_line_and_the_remedy(load: Load, options: dict[str, Any]) -> None:
-    expected = f"slow at slow0.py:{find_marked_line(UNCOMPILED)}: write this with plain data"
+    expected = f"slow at slow0.py:{find_marked_line(UNCOMPILED)}: rewrite this line"
 
     def stop_when_named(counters: Mapping[str, float]) -> None:
         if expected in format_search_progress(counters):

@@ -90,7 +90,8 @@ class Result(SearchOutcome):
         from dscheck.checker.search.reports.all_properties import build_report
 
         last = self.found[-1] if self.remainder is None else self.remainder
-        return build_report(self, self._format_parameters(), list(last._build_diagnostics()))
+        diagnostics = replace(last, phases=self.phases)._build_diagnostics()
+        return build_report(self, self._format_parameters(), list(diagnostics))
 
     def _height(self) -> int:
         return super()._height() + sum(violation._height() for violation in self.found)

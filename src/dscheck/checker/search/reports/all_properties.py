@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from dscheck.checker.search.property_verdicts import DEADLOCK
-from dscheck.checker.search.reports.summary import advise_beyond_depth, format_remainder
+from dscheck.checker.search.reports.summary import advise_beyond_depth, format_lost_paths, format_remainder
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, join_first, join_with_and
 from dscheck.common.notices import describe_notices
@@ -78,3 +78,4 @@ def _list_facts(result: SearchOutcome) -> Iterator[Fact]:
     if last is not None:
         yield from advise_beyond_depth(last)
     yield Fact("total", format_duration(result.seconds))
+    yield from (Fact(title, text) for title, text in format_lost_paths(result))

@@ -189,7 +189,11 @@ def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, st
     if is_slow:
         rows = format_summary_rows(result.profile, result.python_seconds)
         yield from islice(rows, 1) if result.lost_paths else rows  # those name better lines to change
-    yield from (("slow at", str(lost)) for lost in result.lost_paths)
+    yield from format_lost_paths(result)
+
+
+def format_lost_paths(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+    return (("slow at", str(lost)) for lost in result.lost_paths)
 
 
 def _format_acceptance(result: SearchOutcome) -> str:

@@ -248,8 +248,8 @@ class MethodDiagnosis:
                     FastPath.COMPILED_RUNS,
                     fallback.file,
                     fallback.line,
-                    f"{self._name} runs in Python, since {fallback.reason}",
-                    "write this with plain data, built-in functions and your own helpers",
+                    f"{self._name} runs in Python",
+                    f"rewrite this line, since {fallback.reason}",
                 )
         if system.has_copies and cost.direct_runs < cost.tracked_runs and system.direct.policy.mode != "off":
             functions = lines.list_functions(system, self._name)
