@@ -163,9 +163,16 @@ class _Writer:
             others=int(shape == "two kinds"),
             is_named="at('named', self.first, w)" if "pause_at_name" in processes[0] else "None",
             contents=contents,
-            condition=random.choices(_CONDITIONS, k=10),
+            condition=random.choices((*_CONDITIONS, *self._list_service_conditions()), k=10),
         )
         return header + indent("".join(processes), "    ")
+
+    def _list_service_conditions(self):
+        if self.is_sql:
+            return ("len(self.db.rows('t', v=1)) == 1", "len(self.db.rows('t')) == 1", "self.losses == 0") * 3
+        if self.service:
+            return ("bool(self.queue.ready)", "not self.queue.messages", "self.losses == 0") * 3
+        return ()
 
     def _write_service(self):
         if self.is_sql:
@@ -187,7 +194,7 @@ class _Writer:
         body = "\n".join(self._write_block() for _ in range(random.randint(1, 2)))
         if random.random() < 0.3:
             body = f"while True:\n{indent(body, '    ')}\n    await asyncio.sleep(0)"
-        fair = random.choice((True, True, True, False, "strong"))
+        fair = random.choice((True, True, False, "strong"))
         head = f"\n@process(fair={fair!r})\nasync def {name}(self, w: {node_class}):\n    seen = 0\n"
         return f"{head}{indent(body, '    ')}\n"
 
@@ -249,7 +256,7 @@ def decide(design, **options):
 
 
 def compare(design, seed):
-    """Require the same behaviour and verdicts. Return the numbers of states, or None if there are too many."""
+    """Require the same behaviour and verdicts. Return both counts of states, or None if they are too high."""
     full = explore(design(), properties=[], states=MAX_STATES, **_OPTIONS)
     if full.stop == "states":
         return None

@@ -87,7 +87,7 @@ class AutoWalks:
     def use_pause(self, system: System, report: Report, reduction: int) -> bool:
         """Walk, if that is due, and return whether the search is to go on.
 
-        `reduction` is the factor by which symmetry may still reduce the states.
+        `reduction` is the factor by which symmetry or merged steps may still reduce the states.
         """
         request, levels, work = self._request, report.stored[:-1], estimate_work(system, report)
         if is_growing(levels):

@@ -35,7 +35,7 @@ from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diag
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
-from dscheck.checker.search.reduction.merging import plan_merging
+from dscheck.checker.search.reduction.merging import USUAL_FACTOR, plan_merging
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result, build_empty_result
@@ -385,9 +385,10 @@ class Exploration:
                 return report
             if walks is not None and next_walks is not None and stored >= next_walks:
                 self._paused_report = report
-                if not walks.use_pause(
-                    self._system, report, self._reduction.bound_future_factor(self._model)
-                ):
+                factor = self._reduction.bound_future_factor(self._model)
+                if self._merge_after and walks.violation is None:
+                    factor *= USUAL_FACTOR
+                if not walks.use_pause(self._system, report, factor):
                     raise _OutOfReach
                 next_walks, self._paused_report = walks.plan_pause(stored), None
 

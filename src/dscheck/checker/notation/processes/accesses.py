@@ -22,7 +22,7 @@ class Access(NamedTuple):
     variable: str
     key: Any
     written: Any
-    """The new value of a dict's entry; None for a read."""
+    """The new value of a dict's entry; None for any other access."""
     client: Node | None
     """The node of the process."""
     is_alone: bool

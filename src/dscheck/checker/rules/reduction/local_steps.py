@@ -122,13 +122,14 @@ class LocalSteps:
         after: Paused = unpack(self._slots.value(own, self._slots.apply(state, writes, updates)))
         return after.position == UNNAMED
 
-    def _is_private(self, own: ProcessPlace, place: Place, written: Any = None) -> bool:
+    def _is_private(self, own: ProcessPlace, place: Place, stored: Any = None) -> bool:
+        """`stored` is what a write puts there; for a dict, that is a tuple that begins with the value."""
         if place is own:
             return True
         is_private_access = getattr(place.owner, "_is_private_access", None)
         if is_private_access is None or place.within is None or self._is_used_by_model(place.name):
             return False
-        client = self._clients[own]
+        client, written = self._clients[own], unpack(stored[0]) if stored and type(stored) is tuple else None
         is_alone = countOf(self._clients.values(), client) == 1
         with suppress(ModelError):  # a subclass has made a variable of a setting that the method reads
             return bool(is_private_access(Access(place.name, unpack(place.key), written, client, is_alone)))

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 AUTO_THRESHOLD_STATES: Final = 200_000
+USUAL_FACTOR: Final = 10
+"""By about this factor, the merging divides the states."""
 _OPTIONS: Final = ("depth", "states", "walks", "coverage", "cluster")
 """These count every step or state, or have a search of their own."""
 
