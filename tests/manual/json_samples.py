@@ -90,13 +90,13 @@ class KeepsAll(IdempotentReceiver):
 """
 _RETRY = """\
 from dscheck import *
-from dscheck.services import Store
+from dscheck.services import Etcd
 
 class Retry(Model):
     losses: int = budget("lose", 1)
 
     def setup(self):
-        [self.store] = self.make(Store, 1, "store")
+        [self.store] = self.make(Etcd, 1, "store")
 
     @process
     def count(self):

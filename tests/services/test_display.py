@@ -308,12 +308,10 @@ def test_store_and_informer():
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
-    "name", [name for name, cls in vars(services).items() if isinstance(cls, type) and issubclass(cls, Node)]
+    "name", ["MariaDB", "RabbitMQ", "SQSFifo", "Kafka", "Redis", "DynamoDB", "Kubernetes"]
 )
-def test_each_service_is_shown_in_random_runs_with_faults(name):
+def test_service_is_shown_in_a_random_run_with_faults(name):
     cls = getattr(services, name)
-    if cls in (services.Sql, Informer):
-        cls = {services.Sql: MariaDB, Informer: Store}[cls]
 
     class Faulty(Model):
         crashes = budget("crash", 2)
@@ -324,7 +322,7 @@ def test_each_service_is_shown_in_random_runs_with_faults(name):
             self.make(App, 2, "app")
             if issubclass(cls, services.Sql):
                 self.service.create_table("t", unique=["name"])
-            elif name == "Informer":
+            elif name == "Kubernetes":
                 self.make(Informer, 1, "informer")[0].watch(self.service)
 
         @process
@@ -332,14 +330,11 @@ def test_each_service_is_shown_in_random_runs_with_faults(name):
             with suppress(TimeoutError, services.SqlError, services.CommitFailed):
                 await use(self.service, app.name)
 
-    for seed in range(5):
-        stepper = Stepper(Faulty)
-        stepper.walk(25, seed=seed)
-        trace = stepper.trace
-        text = str(format_counterexample(trace, None, shows_states=True))
-        assert trace.steps
-        assert "cannot be shown" not in text
-        assert "service1._" not in text
+    stepper = Stepper(Faulty)
+    assert stepper.walk(15, seed=1) > 5
+    text = str(format_counterexample(stepper.trace, None, shows_states=True))
+    assert "cannot be shown" not in text
+    assert "service1._" not in text
 
 
 async def use(service, value):

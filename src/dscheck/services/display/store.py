@@ -23,8 +23,10 @@ class StorePresentation(Presentation):
 
     def __init__(self, store: Store) -> None:
         self.listings = {}
-        if store.versions != "s3":  # there, the version is the content
-            self.listings["version"] = [f"{key!r} has {store.version(key)}" for key in sorted(store.data)]
+        # In S3, the version is the content. Elsewhere, versions may stay at 1 in a model that reads none.
+        versions = {key: store.version(key) for key in sorted(store.data)} if store.versions != "s3" else {}
+        if any(version != 1 for version in versions.values()):
+            self.listings["version"] = [f"{key!r} has {version}" for key, version in versions.items()]
         if store.stale_reads or store.failovers:
             self.listings["lagging_replicas"] = list(map(_format_snapshot, store._history))
         if isinstance(store, Redis) and store._saved is not None:
