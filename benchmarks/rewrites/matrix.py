@@ -51,6 +51,10 @@ MODELS: Final = dict(
 """At sizes that take under a second, but at which most models need direct runs."""
 
 
+KNOWN_CLIFFS: Final[dict[tuple[str, str], str]] = {}
+"""The cause of each pair that is still a cliff."""
+
+
 class Search(NamedTuple):
     verdict: Verdict
     states: int

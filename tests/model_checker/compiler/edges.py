@@ -423,6 +423,8 @@ CASES = {
         operator.attrgetter('x.real', 'y')(v) ¦ a = operator.attrgetter(j); 1
         operator.itemgetter(0)(holder=xs)
         functools.partial(mix, i, d=2)(j, d=3) ¦ functools.partial(max, key=abs)(xs) ¦ functools.partial(j)()
+        functools.partial(self.cells[0].advance)() ¦ functools.partial(v.x)
+        functools.partial(lambda a: a, j)()
         FIRST(v) ¦ COORDINATES(v) ¦ AT_LEAST_ONE(j), AT_LEAST_ONE(j, -2, key=None)
         functools.partial(len).func
         functools.reduce(operator.add, xs, 0) ¦ functools.reduce(operator.add, z, j)

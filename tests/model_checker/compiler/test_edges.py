@@ -22,6 +22,8 @@ ALWAYS_COMPILED = """
     list(itertools.islice(xs, 1, None)), list(itertools.accumulate(xs)), list(iter_runs(xs)), square(j)
     heapq.heappush(xs, j); heapq.heappop(xs), heapq.nlargest(2, xs), sorted(xs, key=operator.neg)
     LOGGER.debug('%s', xs), logging.info(f'{j}'), LOGGER.isEnabledFor(10) ¦ import math; math.gcd(j, 4)
+    functools.partial(self.cells[0].advance)(), functools.partial(lambda a, c: a - c, j)(1)
+    for x in itertools.islice(ys, None): xs.append(x)
     try: d[j] += 1
     ... except KeyError: d[j] = 1
     ... finally: xs.append(j)

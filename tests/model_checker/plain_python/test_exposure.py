@@ -36,6 +36,7 @@ def encode(value):
     except TypeError:
         return "rejected"
 
+FIRST = lambda items: items[0]
 ENCODERS = (lambda value: json.dumps(value, default=str),)
 
 class Box(Model):
@@ -102,6 +103,7 @@ CASES = {
     "a constant name": (JOBS, "value = operator.attrgetter('jobs')(self)\n" + DUMP),
     "a computed name": (None, "value = getattr(self, 'JOBS'.lower())\n" + DUMP),
     "an inert block": (NONE, "json.dumps(1)\nvalue = self.jobs\n" + GUARDED.format("hash(value)")),
+    "only constants": (NONE, "self.result = FIRST(self.jobs)\n" + GUARDED.format("heapq.heapify([2, 1])")),
     "raised again": (NONE, "try:\n    json.dumps([*self.jobs])\nexcept Exception:\n    raise"),
     "libraries that reject nothing": (
         NONE,
@@ -120,6 +122,19 @@ def test_only_what_reaches_the_code_is_exposed(name):
     with load_model(write_model(*code)) as cls:
         exposed = cls().layout.proxy_uses.exposed_names
     assert (exposed and exposed & {"jobs", "others", "votes"}) == expected
+
+
+@pytest.mark.parametrize(
+    ("step", "expected"),
+    [
+        ("text = json.dumps(1)\nself.result = sorted(self.jobs)", NONE),
+        ("encode = json.dumps\nsize = len([*self.votes])\nself.result = encode(self.jobs)", JOBS),
+        ("self.result = self.jobs.__sizeof__()", JOBS),
+    ],
+)
+def test_only_the_arguments_of_an_unknown_call_escape(step, expected):
+    with load_model(write_model(step)) as cls:
+        assert cls().layout.proxy_uses.escaping_names & {"jobs", "others", "votes"} == expected
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@ import heapq
 import io
 import logging
 import math
+import statistics  # noqa: F401
 import weakref
 from bisect import insort
 from collections import Counter, deque

@@ -64,9 +64,9 @@ class Flows:
         self._statements: dict[FunctionType, list[Statement]] = {}
 
     def find_names(self, targets: Mapping[FunctionType, Iterable[ast.AST] | None]) -> frozenset[str] | None:
-        """Return the names whose values can reach some statements; None if a computed name can.
+        """Return the names whose values can reach some code; None if a computed name can.
 
-        `targets` has the statements of each function, or None for all of them.
+        `targets` has statements or expressions of each function, or None for all of it.
         """
         if not targets:
             return frozenset()
@@ -76,7 +76,8 @@ class Flows:
         # Any statement may call an unnamed function.
         sought: set[Hashable] = {one.__name__ for one in self._code.unnamed if not is_generated_method(one)}
         for function, blocks in targets.items():
-            nodes = {node for one in blocks or () for node in ast.walk(one) if isinstance(node, _STATEMENTS)}
+            parts = (node for one in blocks or () for node in ast.walk(one))
+            nodes = {node for node in parts if isinstance(node, ast.stmt | ast.expr)}  # operators are shared
             for statement in self._list_statements(function):
                 if blocks is None or not nodes.isdisjoint(statement.nodes):
                     sought |= statement.channels

@@ -45,7 +45,7 @@ def are_handlers_explicit(definition: ast.AST) -> bool:
             case ast.ExceptHandler(type=header) | ast.Raise(exc=header) | ast.withitem(context_expr=header):
                 headers.append(header)
     explicit = {part for header in headers if header for part in ast.walk(header)}
-    return all(node in explicit for node in ast.walk(definition) if _get_name(node) in REJECTIONS)
+    return all(node in explicit for node in ast.walk(definition) if get_name(node) in REJECTIONS)
 
 
 def is_inert(block: list[ast.stmt], shadowed: set[str]) -> bool:
@@ -73,10 +73,11 @@ def _may_hide_rejection(handler: ast.ExceptHandler) -> bool:
 
 
 def _list_names(tree: ast.AST) -> set[str]:
-    return set(map(_get_name, ast.walk(tree)))
+    return set(map(get_name, ast.walk(tree)))
 
 
-def _get_name(node: ast.AST) -> str:
+def get_name(node: ast.AST) -> str:
+    """Return the name of a variable or attribute; an empty one for any other node."""
     match node:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name

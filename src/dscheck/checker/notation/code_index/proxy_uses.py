@@ -5,13 +5,18 @@ from __future__ import annotations
 import ast
 from collections import deque
 from functools import cached_property
-from types import FunctionType, MethodDescriptorType, WrapperDescriptorType
+from types import FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
 from typing import Any, Final
 
 from dscheck.checker.notation.bytecode import may_need_builtin_classes
 from dscheck.checker.notation.code_index.flows import Flows
-from dscheck.checker.notation.code_index.handlers import are_handlers_explicit, is_inert, list_guarded
-from dscheck.checker.notation.code_index.libraries import find_module, find_package
+from dscheck.checker.notation.code_index.handlers import (
+    are_handlers_explicit,
+    get_name,
+    is_inert,
+    list_guarded,
+)
+from dscheck.checker.notation.code_index.libraries import find_module, find_package, is_standard
 from dscheck.checker.notation.code_index.model_code import ModelCode
 from dscheck.checker.notation.code_index.references import Kind
 from dscheck.checker.notation.code_names import (
@@ -44,6 +49,7 @@ _NEVER_REJECT: Final = frozenset(
             "math",
             "numbers",
             "fractions",
+            "statistics",
             "asyncio",
             "logging",
             "types",
@@ -132,7 +138,11 @@ class ProxyUses:
         """The variables that may reach code which is not known to accept proxies; None for all."""
         if self._code.gaps:
             return None
-        targets = dict.fromkeys(filter(self._may_call_unknown, self._functions))
+        targets = {
+            function: self._list_unknown_nodes(function)
+            for function in self._functions
+            if self._may_call_unknown(function)
+        }
         return self._flows.find_names(targets) if targets else frozenset()
 
     @cached_property
@@ -146,14 +156,26 @@ class ProxyUses:
         found = find_definition(function.__code__)
         if found is None or not are_handlers_explicit(found[0]):
             return None
-        shadowed = {*function.__globals__, *function.__code__.co_freevars}
-        for code in nested_codes(function.__code__):
-            shadowed.update(code.co_varnames, code.co_cellvars)
-        blocks = list_guarded(found[0])
+        shadowed = {*function.__globals__, *_list_locals(function)}
+        blocks = [block for block in list_guarded(found[0]) if self._may_get_variable(block, function)]
         risky = [
             block for block in blocks if not is_inert(block, shadowed) or self._may_reject_implicitly(block)
         ]
         return [statement for block in risky for statement in block]
+
+    def _may_get_variable(self, block: list[ast.stmt], function: FunctionType) -> bool:
+        """Return False if a block names only standard modules, as in `heapq.heapify([2, 1])`."""
+        own = _list_locals(function)
+        for node in (node for statement in block for node in ast.walk(statement)):
+            if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load):
+                value = None if node.id in own else function.__globals__.get(node.id)
+                if type(value) is not ModuleType or not _is_python_module(value):
+                    return True
+            elif isinstance(
+                node, ast.Yield | ast.YieldFrom | ast.Await | ast.AugAssign | ast.Import | ast.ImportFrom
+            ):
+                return True
+        return False
 
     def _may_reject_implicitly(self, block: list[ast.stmt]) -> bool:
         """Return whether a special method, or a property that the block names, may call such a library."""
@@ -191,6 +213,21 @@ class ProxyUses:
         special = {name for name in used_names(function.__code__) if name.startswith("__")}
         return bool(special - _HARMLESS_SPECIAL) or self._uses_other_package(function, _ACCEPT_PROXIES)
 
+    def _list_unknown_nodes(self, function: FunctionType) -> list[ast.AST] | None:
+        """Return the places at which a function names such code; None if they are not known."""
+        found, references = find_definition(function.__code__), self._code.references.list_from(function)
+        if found is None or function in self._code.references.imported:
+            return None
+        names = {one.name for one in references if self._is_from_other_package(one.value, _ACCEPT_PROXIES)}
+        for name in used_names(function.__code__) - _HARMLESS_SPECIAL:
+            values = self._code.list_by_name(name)
+            is_special = name.startswith("__") or name in _CONVERTERS
+            if is_special or any(self._is_from_other_package(one, _ACCEPT_PROXIES) for one in values):
+                names.add(name)
+        nodes = [node for node in ast.walk(found[0]) if get_name(node) in names]
+        # A name may also be private to a class, or that of a default argument that the body does not use.
+        return nodes if {*map(get_name, nodes)} == names else None
+
     def _uses_other_package(self, function: FunctionType, packages: frozenset[str]) -> bool:
         """Return whether a function may use a library besides these, also through a constant."""
         names = used_names(function.__code__)
@@ -206,3 +243,13 @@ class ProxyUses:
             return value.__objclass__ in (list, dict, set, deque)
         module = find_module(value)
         return self._code.is_library(module) and find_package(module).lstrip("_") not in packages
+
+
+def _list_locals(function: FunctionType) -> set[str]:
+    codes = nested_codes(function.__code__)
+    return {name for code in codes for name in (*code.co_varnames, *code.co_cellvars, *code.co_freevars)}
+
+
+def _is_python_module(module: ModuleType) -> bool:
+    """`sys` leads to the frames, and so to all locals."""
+    return is_standard(module.__name__) and find_package(module.__name__) not in ("dscheck", "sys")

@@ -234,6 +234,7 @@ _PURE_ON_ANY: Final = (
         super,
         callable,
         substitutes.is_logged,
+        substitutes.has_method,
     ),
     *(generators.find_reference, generators.find_resume, generators.find_iterator),
     *(generators.describe_site, instances.note_left, instances.find_position, _find_test),

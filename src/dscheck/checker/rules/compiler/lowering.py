@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import builtins
 import contextlib
+import functools
 import inspect
 import sys
 from collections.abc import Sequence
@@ -27,7 +28,7 @@ from dscheck.checker.rules.compiler.functions import format_field, is_at
 from dscheck.checker.rules.compiler.handlers import Handler, add_final, add_handlers, list_classes
 from dscheck.checker.rules.compiler.patterns import Pattern
 from dscheck.checker.rules.compiler.scopes import Comprehension, Scope
-from dscheck.checker.rules.compiler.substitutes import find_operation
+from dscheck.checker.rules.compiler.substitutes import bind_arguments, bind_method, find_operation
 from dscheck.checker.rules.loop_helpers import as_comprehension
 from dscheck.checker.rules.python_functions import find_behavior
 from dscheck.common.generated_code import fill, map_children, redefine
@@ -150,6 +151,8 @@ class _Lowering:
         return Function(parameters, *counts, defaults, scope.frame.size, block, *has_rest)
 
     def _locate(self, node: ast.stmt | ast.expr) -> int:
+        if self._function.__globals__.get("__package__") == __package__:
+            return 0  # a fallback in a substitute is reported at the model's method
         return self._locations.number(self._function.__code__.co_filename, node.lineno)
 
     def _lower(self, node: ast.stmt | ast.expr) -> Node:
@@ -446,6 +449,12 @@ class _Lowering:
             arguments.append(Node("Keyword", [lower(one.value)], one.arg and self._check_name(one.arg)))
         if function.op == "Attribute":
             return Node("CallMethod", [*function.children, *arguments], function.argument)
+        if known is functools.partial and arguments:
+            first, *rest = arguments
+            if first.op == "Lambda":
+                return call(bind_arguments, *arguments)
+            if first.op == "Attribute" and first.children[0].op != "Constant":
+                return call(bind_method, *first.children, constant(first.argument), *rest)
         operation = None if has_star or node.keywords else find_operation(known)
         if operation is not None and operation[1] == len(arguments):
             return Node(operation[0], arguments)

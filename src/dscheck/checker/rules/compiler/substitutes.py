@@ -10,6 +10,8 @@ import functools
 import operator
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from inspect import getattr_static
+from types import FunctionType, NoneType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
@@ -121,7 +123,21 @@ def _get_attributes(paths: tuple[str, ...], owner: Any, /) -> Any:
 def _partial(function: Any, /, *arguments: Any, **keywords: Any) -> Callable[..., Any]:
     if not callable(function):
         raise TypeError
+    return bind_arguments(function, *arguments, **keywords)
 
+
+def bind_method(owner: Any, name: str, /, *arguments: Any, **keywords: Any) -> Callable[..., Any]:
+    """Implement `partial(owner.name, ...)`. The engine cannot pass a bound method to `callable`."""
+    if not has_method(type(owner), name):
+        raise NotImplementedError
+    return bind_arguments(getattr(owner, name), *arguments, **keywords)
+
+
+def has_method(cls: type, name: str) -> bool:
+    return isinstance(getattr_static(cls, name, None), FunctionType | staticmethod | classmethod)
+
+
+def bind_arguments(function: Any, /, *arguments: Any, **keywords: Any) -> Callable[..., Any]:
     def call_with_more(*more: Any, **named: Any) -> Any:
         merged = {**keywords, **named}
         return function(*arguments, *more, **merged)
@@ -149,7 +165,7 @@ def _islice(items: Iterable[Any], /, *bounds: int | None) -> Iterator[Any]:
         raise ValueError
     start, stop, step = (None, *bounds, None) if len(bounds) == 1 else (*bounds, None)[:3]
     if start is None and stop is None and step is None:
-        return (item for item in items)
+        return iter(items)
     return (item for item in list(items)[start:stop:step])
 
 
@@ -267,7 +283,7 @@ def find_substitute(function: Any) -> Function | Callable[..., Any] | None:
         return _lower_object(function)
     if name in _BY_NAME:
         return _BY_NAME[name]
-    if name.startswith("logging.") and behavior.effect is Effect.OUTPUT:
+    if name.startswith("logging.") and behavior.returns is NoneType:
         return _lower_logging(name)
     if behavior.is_pure and behavior.is_lazy and not behavior.may_be_endless:
         return _lower_partial(_call_lazily, function)
