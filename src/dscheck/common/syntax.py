@@ -20,6 +20,8 @@ from dscheck.common.user_frames import nested_codes
 
 NamedFunction = ast.FunctionDef | ast.AsyncFunctionDef
 Function = NamedFunction | ast.Lambda
+Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
+_SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
 
 
 class Source:
@@ -246,6 +248,26 @@ def list_bound_names(nodes: Iterable[ast.AST]) -> Iterator[str]:
                 yield from list_bound_names(ast.iter_child_nodes(node))
             case _:
                 yield from list_bound_names(ast.iter_child_nodes(node))
+
+
+def walk_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    """Yield the nodes outside of nested functions and classes."""
+    for node in nodes:
+        yield node
+        if not isinstance(node, _SCOPES):
+            yield from walk_scope(ast.iter_child_nodes(node))
+
+
+def walk_unrepeated(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    """Yield the nodes that are evaluated at most once when these are."""
+    for node in nodes:
+        yield node
+        if isinstance(node, Comprehension):
+            yield from walk_unrepeated([node.generators[0].iter])
+        elif isinstance(node, ast.For):
+            yield from walk_unrepeated([node.iter])
+        elif not isinstance(node, (ast.AsyncFor, ast.While, *_SCOPES)):
+            yield from walk_unrepeated(ast.iter_child_nodes(node))
 
 
 def list_parameters(function: Function) -> list[str]:

@@ -1,7 +1,7 @@
 """The audit of sets skips a loop only if the source shows that its order is discarded."""
 
 from collections import defaultdict
-from itertools import count
+from itertools import chain, count
 
 import pytest
 
@@ -49,6 +49,11 @@ class ReducesTemporary(Hosts):
     def pick(self):
         listed = [host for host in self.hosts if host]
         return min(listed)
+
+
+class ChainsSortedLists(Hosts):
+    def pick(self):
+        return next(chain(sorted(self.hosts), "c"))
 
 
 class CallsMethodInProperty(Hosts):
@@ -228,7 +233,7 @@ class IteratesLoopVariable(Hosts):
     "model",
     [
         *(UnpacksIntoReduction, ReducesTemporary, UnpacksTuples, UnpacksTuplesOfProperty),
-        *(UnpacksGeneratedTuples, ReceivesTuple, CallsMethodInProperty),
+        *(UnpacksGeneratedTuples, ReceivesTuple, CallsMethodInProperty, ChainsSortedLists),
     ],
 )
 def test_a_discarded_order_is_decided_without_a_sample(model, monkeypatch):

@@ -94,6 +94,9 @@ def count_calls(body: str, folder: Path) -> int:
         "return bool([m for m in self.in_flight(Note) if m.n == k])",
         "for m in self.pairs_:\n    if m.n == k:\n        return True\nreturn False",
         "for m in self.pairs_:\n    if m.n:\n        continue\n    return True\nreturn False",
+        "return bool([m for m in self.pairs_ if m.n == k and sum((n for n in few if m), 1)])",
+        "return bool([m for m in self.pairs_ if m.n == k and list(zip(m for _ in few))])",
+        "rest = (m for m in few)\nfor m in self.pairs_:\n    if m.n == k:\n        return True\nreturn False",
     ],
 )
 def test_only_matching_elements_are_observed(body: str, tmp_path: Path) -> None:
@@ -112,6 +115,8 @@ def test_values_of_a_table_are_observed_by_whether_they_match(tmp_path: Path) ->
         "return any({m.n == 0 for m in self.pairs_})",
         "return bool([i for i, m in enumerate(self.pairs_) if m.n == 0])",
         "return bool([m for m in self.pairs_ if abs(m.n) == 0])",
+        "return bool([zip(m for _ in few) for m in self.pairs_ if m.n == 0])",
+        "return bool([max((m for _ in few), (), key=bool) for m in self.pairs_ if m.n == 0])",
         "return bool([lambda: m for m in self.pairs_ if m.n == 0])",
         "m = 0\nfor m in self.pairs_:\n    if m.n == 0:\n        k = 1\nreturn m != 0 and k == 1",
     ],

@@ -11,13 +11,15 @@ A method's receiver is its first argument. The tests compare each row with CPyth
 
 from __future__ import annotations
 
+import ast
 import sys
 from collections import deque
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import cache, reduce
-from types import BuiltinFunctionType, NoneType
+from itertools import takewhile
+from types import BuiltinFunctionType, ModuleType, NoneType
 from typing import Any, Final, get_args, get_origin
 
 from dscheck.checker.notation.code_index.libraries import is_standard
@@ -105,9 +107,9 @@ class Behavior:
         return self.is_pure and 0 in self.iterates and not self.is_lazy
 
     @property
-    def is_scalar(self) -> bool:
-        """Whether it only computes a number, a text or a Boolean from its arguments."""
-        return self.is_pure and not self.calls and self.returns in (bool, int, float, str, bytes, Number)
+    def may_show_order(self) -> bool:
+        """Whether its result or effect may show the order of a set among its arguments."""
+        return bool(self.iterates) and self.takes_any_iterable and self.order is not Order.NEVER
 
 
 def _items(cls: Any, item: Any = Item) -> Any:
@@ -261,10 +263,39 @@ def find_behavior(function: object) -> Behavior | None:
 
 
 @cache
-def list_behaviors(name: str) -> tuple[Behavior, ...]:
+def list_behaviors(name: str, *, only_methods: bool = False) -> tuple[Behavior, ...]:
     """Return the behaviors of all functions and methods with this name, for code that is not resolved."""
-    rows = (row for rows in _TABLE.values() for row in rows.items())
-    return tuple(one for names, one in rows if name in (path.split(".")[-1] for path in names.split()))
+    return tuple(
+        behavior
+        for owner, rows in _TABLE.items()
+        for names, behavior in rows.items()
+        for path in names.split()
+        if path.rpartition(".")[2] == name and (":" in owner or "." in path or not only_methods)
+    )
+
+
+def list_iterated(call: ast.Call, behavior: Behavior) -> list[ast.expr]:
+    """Return the arguments that a call surely uses only by iterating over them."""
+    if behavior.order is Order.WITH_OPTIONS and behavior.calls and len(call.args) > 1:  # as in `max(a, b)`
+        return []
+    known = takewhile(lambda argument: not isinstance(argument, ast.Starred), call.args)
+    return [argument for position, argument in enumerate(known) if position in behavior.iterates]
+
+
+def resolve_global(node: ast.expr, find_name: Callable[[str], object]) -> object:
+    """Return what a name stands for, or a member of a module or logger such as `math.floor`; or else None."""
+    match node:
+        case ast.Name(name):
+            return find_name(name)
+        case ast.Attribute(owner, name):
+            holder = resolve_global(owner, find_name)
+            if type(holder) is ModuleType:
+                return vars(holder).get(name)
+            if type(holder).__module__ == "logging" and name not in getattr(holder, "__dict__", ()):
+                return getattr(type(holder), name, None)
+            if find_behavior(holder) and find_behavior(member := getattr(holder, name, None)):
+                return member  # such as `chain.from_iterable`
+    return None
 
 
 _MODULES: Final = tuple(dict.fromkeys(owner.partition(":")[0] for owner in _TABLE))

@@ -10,14 +10,16 @@ The audits need not repeat such a function. An expression that no rule covers ma
 from __future__ import annotations
 
 import ast
-from collections import defaultdict
+import builtins
+from collections import ChainMap, defaultdict
 from collections.abc import Callable
 from functools import cached_property, lru_cache
 from itertools import pairwise
-from types import CodeType, FunctionType
-from typing import TYPE_CHECKING, Final
+from types import CodeType, FunctionType, UnionType
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from dscheck.checker.notation.constants import VariableOwner
+from dscheck.checker.rules.python_functions import Argument, Item, Returned, find_behavior, resolve_global
 from dscheck.common.syntax import Function, find_definition, read_source
 
 if TYPE_CHECKING:
@@ -27,12 +29,8 @@ MayHoldSet = Callable[[str, int], bool]
 """As `Operands.may_be_set`, for the name of an attribute of the model or a node."""
 
 _ORDERED: Final = (tuple, list, dict, range, str)
-_FUNCTIONS: Final = {
-    **dict.fromkeys(("reversed", "len", "int", "str"), 1),
-    **dict.fromkeys(("range", "enumerate", "zip", "divmod"), 2),
-}
 _METHODS: Final = {"keys": 1, "values": 1, "items": 2, "all": 2}
-"""For these built-in functions and methods: the least depth at which a result may have a set."""
+"""For these methods of dicts and models: the least depth at which a result may have a set."""
 
 
 @lru_cache(maxsize=1024)
@@ -82,10 +80,8 @@ class Operands:
                 return test(first, second)
             case ast.Subscript(whole, ast.Slice()):
                 return depth > 0 and test(whole)
-            case ast.Call(ast.Name("sorted" | "list" | "tuple" as name), [whole]) if self.is_builtin(name):
-                return depth > 0 and test(whole)
-            case ast.Call(ast.Name(name)) if name in _FUNCTIONS and self.is_builtin(name):
-                return depth >= _FUNCTIONS[name]
+            case ast.Call(function) if behavior := find_behavior(self.resolve(function)):
+                return _may_result_be_set(behavior.returns, depth, node, test)
             case ast.Call(ast.Attribute(_, name)) if name in _METHODS:
                 return depth >= _METHODS[name] or bool(self._layout.code.list_by_name(name))
             case ast.Attribute(owner, name) if self._is_owner(owner):
@@ -111,6 +107,12 @@ class Operands:
         """Return its locals and free variables, other than the parameters for the model or a node."""
         names = (*self._bindings, *self._function.__code__.co_freevars)
         return frozenset(name for name in names if not self._is_owner(ast.Name(name, ast.Load())))
+
+    def resolve(self, node: ast.expr) -> object:
+        """Return the global that an expression names, or None."""
+        names = ChainMap(self._function.__globals__, vars(builtins))
+        own = (*self._bindings, *self._function.__code__.co_freevars)
+        return resolve_global(node, lambda name: None if name in own else names.get(name))
 
     def is_builtin(self, name: str) -> bool:
         return name not in self._bindings and not self._is_outer(name)
@@ -154,3 +156,20 @@ class Operands:
         classes = {type(owner) for owner in (self._layout.model, *self._layout.nodes)}
         bases = (base for cls in classes for base in cls.__mro__ if issubclass(base, VariableOwner))
         return {name for base in bases for name in (base.__name__, base.__qualname__)}
+
+
+def _may_result_be_set(declared: Any, depth: int, call: ast.Call, test: Callable[..., bool]) -> bool:
+    """`declared` is the type of the result. `test` is `may_be_set` for the arguments."""
+    origin, parts = get_origin(declared), [part for part in get_args(declared) if part is not ...]
+    if origin is UnionType:
+        return any(_may_result_be_set(part, depth, call, test) for part in parts)
+    if origin is not None and depth == 0:
+        return origin in (set, frozenset)
+    if origin is not None:
+        return any(_may_result_be_set(part, depth - 1, call, test) for part in parts)
+    named = [keyword.value for keyword in call.keywords if keyword.arg not in ("key", "reverse", "strict")]
+    if declared is Item:
+        return test(*call.args, *named, depth=depth + 1)
+    if declared is Argument:
+        return test(*call.args, *named, depth=depth)
+    return declared is Any or declared is Returned

@@ -12,18 +12,24 @@ that raises an exception. A step can have effects on variables, and a property o
 from __future__ import annotations
 
 import ast
+import builtins
 from collections import Counter
-from collections.abc import Iterator
 from enum import Enum, auto
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from dscheck.checker.rules import python_functions
 from dscheck.checker.rules.audits.operands import Operands
-from dscheck.common.syntax import Function
+from dscheck.checker.rules.python_functions import find_behavior
+from dscheck.common.syntax import Function, walk_unrepeated
 
-_REDUCTIONS: Final = ("any", "all", "sum", "len", "min", "max", "sorted", "set", "frozenset")
+_REDUCTIONS: Final = {
+    name: behavior
+    for name, function in vars(builtins).items()
+    if (behavior := find_behavior(function))
+    if function is len or (behavior.consumes_first and behavior.order is not python_functions.Order.ALWAYS)
+}
 """With one argument, these give the same result for any order of it."""
-_SHORT_CIRCUITING: Final = ("any", "all")
 _MAY_HAVE_EFFECT: Final = ast.Call | ast.Attribute | ast.Subscript
 """An attribute may be a `@property`, and a subscript may fill a `defaultdict`."""
 COMPREHENSIONS: Final = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -78,7 +84,7 @@ class Reductions:
 
     def _may_stop_early(self, call: ast.Call) -> bool:
         argument = self._temporaries.get(call.args[0], call.args[0])
-        return ast.unparse(call.func) in _SHORT_CIRCUITING and isinstance(argument, ast.GeneratorExp)
+        return _REDUCTIONS[ast.unparse(call.func)].may_stop_early and isinstance(argument, ast.GeneratorExp)
 
     def _reduce(self, node: ast.AST, order: Order) -> None:
         """Note the loops that build a value whose own order shows only in this way."""
@@ -130,16 +136,6 @@ def _find_temporaries(nodes: list[ast.AST]) -> dict[ast.AST, ast.expr]:
         for statement, following in pairwise(block):
             match statement:
                 case ast.Assign([ast.Name(name)], value) if uses[name] == 2 and name not in shared:
-                    names = (one for one in _walk_unrepeated(following) if isinstance(one, ast.Name))
+                    names = (one for one in walk_unrepeated([following]) if isinstance(one, ast.Name))
                     temporaries.update((use, value) for use in names if use.id == name)
     return temporaries
-
-
-def _walk_unrepeated(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the nodes that are evaluated at most once when this one is."""
-    yield node
-    if isinstance(node, COMPREHENSIONS):
-        yield from _walk_unrepeated(node.generators[0].iter)
-    elif not isinstance(node, ast.For | ast.AsyncFor | ast.While | Function):
-        for child in ast.iter_child_nodes(node):
-            yield from _walk_unrepeated(child)

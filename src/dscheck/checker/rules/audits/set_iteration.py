@@ -15,12 +15,10 @@ as `zip(s, s)` needs. Equal sets may differ in order, so the sets of a run are n
 from __future__ import annotations
 
 import ast
-import heapq
 import itertools
-from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextvars import ContextVar
-from functools import partial, reduce
+from functools import partial
 from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
 from typing import Any, Final, NamedTuple
 
@@ -29,33 +27,11 @@ from dscheck.checker.notation.codec import SortedSet
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.sets import TrackedSet
 from dscheck.checker.notation.values import in_order
+from dscheck.checker.rules.python_functions import Behavior, Order, find_behavior, list_behaviors
 from dscheck.common.errors import ModelError
 
-_FIRST: Final = slice(1)
-_SECOND: Final = slice(1, 2)
-_ALL: Final = slice(None)
-_CONSUMERS: Final[dict[Any, slice]] = {
-    **dict.fromkeys((list, tuple, iter, enumerate, dict, bytes, bytearray), _FIRST),
-    **dict.fromkeys((deque, Counter, OrderedDict, min, max, sorted, sum), _FIRST),
-    **dict.fromkeys((filter, reduce, heapq.nsmallest, heapq.nlargest), _SECOND),
-    **dict.fromkeys((zip, heapq.merge), _ALL),
-    map: slice(1, None),
-    **{
-        getattr(itertools, name): arguments
-        for names, arguments in (
-            ("accumulate batched combinations combinations_with_replacement cycle groupby", _FIRST),
-            ("islice pairwise permutations tee", _FIRST),
-            ("dropwhile filterfalse starmap takewhile", _SECOND),
-            ("chain compress product zip_longest", _ALL),
-        )
-        for name in names.split()
-        if hasattr(itertools, name)
-    },
-}
-"""The functions of Python whose result shows the order of some arguments, with the positions of these."""
-_CONSUMER_IDS: Final = {id(function): arguments for function, arguments in _CONSUMERS.items()}
-_CONSUMING_METHODS: Final = ("join", "extend", "extendleft", "fromkeys", "from_iterable")
-_CONSUMER_NAMES: Final = {*(one.__name__ for one in _CONSUMERS), *_CONSUMING_METHODS, "pop", "__iter__"}
+_OF_SETS: Final = ("pop", "__iter__")
+"""The methods of a set that show its order."""
 _METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
 _LIBRARIES: Final = ("dscheck.checker", "collections")
 _SET_ITERATORS: Final = (set.__iter__, frozenset.__iter__, SortedSet.__iter__, TrackedSet.__iter__)
@@ -146,8 +122,8 @@ class Site(NamedTuple):
 
     def bind(self, function: Any) -> Any:
         """Return a function that is about to be called, or one that first arranges the sets that it gets."""
-        if (positions := _CONSUMER_IDS.get(id(function))) is not None:
-            return partial(self._consume, function, positions)
+        if behavior := find_behavior(function):
+            return partial(self._consume, function, behavior, 0) if behavior.may_show_order else function
         if type(function) not in _METHOD_CLASSES:
             return function
         name, owner = getattr(function, "__name__", ""), getattr(function, "__self__", None)
@@ -159,14 +135,22 @@ class Site(NamedTuple):
             return partial(self._pop, owner)
         if name == "__iter__" and _is_set(owner):
             return lambda: iter(self.iterate(owner))
-        if name in _CONSUMING_METHODS:
-            return partial(self._consume, function, _SECOND if owner is None else _FIRST)
+        for behavior in list_behaviors(name, only_methods=True):
+            if behavior.may_show_order:
+                is_bound = owner is not None and 0 not in behavior.iterates
+                return partial(self._consume, function, behavior, int(is_bound))
         return function
 
-    def _consume(self, function: Callable[..., Any], positions: slice, /, *given: Any, **options: Any) -> Any:
+    def _consume(
+        self, function: Callable[..., Any], behavior: Behavior, start: int, /, *given: Any, **options: Any
+    ) -> Any:
+        """`start` is the position of the first argument, which is 1 after a receiver."""
         arguments = list(given)
-        if _shows_order(function, given, options):
-            arguments[positions] = map(self.iterate, given[positions])
+        if _shows_order(behavior, len(given), [name for name, value in options.items() if value is not None]):
+            positions = enumerate(given, start)
+            arguments = [
+                self.iterate(one) if position in behavior.iterates else one for position, one in positions
+            ]
         if arguments and function is map:  # as in `map(list, sets)`
             arguments[0] = self.bind(arguments[0])
         elif arguments and function == itertools.chain.from_iterable:
@@ -181,36 +165,47 @@ class Site(NamedTuple):
 
 
 def is_consumer(value: object) -> bool:
-    return id(value) in _CONSUMER_IDS
+    behavior = find_behavior(value)
+    return behavior is not None and behavior.may_show_order
 
 
 def names_consumer(node: ast.expr) -> bool:
-    return _get_last_name(node) in _CONSUMER_NAMES
+    name = _get_last_name(node)
+    return name in _OF_SETS or any(behavior.may_show_order for behavior in list_behaviors(name))
 
 
 def list_consumed(call: ast.Call) -> list[ast.expr]:
     """Return the expressions of a call that `Site.bind` may arrange, if they are sets."""
     name = _get_last_name(call.func)
-    if name in ("min", "max", "sorted"):
-        return call.args if any(keyword.arg in ("key", None) for keyword in call.keywords) else []
-    if name == "sum":
-        return call.args if len(call.args) + len(call.keywords) > 1 else []
-    if name in ("pop", "__iter__") and isinstance(call.func, ast.Attribute):
+    if name in _OF_SETS and isinstance(call.func, ast.Attribute):
         owner = call.func.value
         return [owner] if not call.args or _get_last_name(owner) == "set" else []
-    if name == "from_iterable":  # the items of its argument may be sets
-        return [call]
-    return call.args if name in _CONSUMER_NAMES else []
+    if name == "from_iterable" or (name == "map" and call.args and not isinstance(call.args[0], ast.Lambda)):
+        iterables = call.args[1:] if name == "map" and len(call.args) > 1 else call.args
+        return [*iterables, *(ast.Starred(one, ast.Load()) for one in iterables)]  # their items may be sets
+    keywords = [keyword.arg or "key" for keyword in call.keywords]
+    behaviors = [behavior for behavior in list_behaviors(name) if behavior.may_show_order]
+    if not any(_shows_order(behavior, len(call.args), keywords) for behavior in behaviors):
+        return []
+    is_plain = isinstance(call.func, ast.Name) and not any(isinstance(one, ast.Starred) for one in call.args)
+    return [
+        argument
+        for position, argument in enumerate(call.args)
+        if not is_plain or any(position in behavior.iterates for behavior in behaviors)
+    ]
 
 
-def _get_last_name(node: ast.expr) -> str | None:
-    return getattr(node, "attr", None) or getattr(node, "id", None)
+def _get_last_name(node: ast.expr) -> str:
+    return getattr(node, "attr", "") or getattr(node, "id", "")
 
 
-def _shows_order(function: object, arguments: tuple[Any, ...], options: Mapping[str, Any]) -> bool:
-    if function is min or function is max or function is sorted:  # only members with equal keys can swap
-        return len(arguments) == 1 and options.get("key") is not None
-    return function is not sum or len(arguments) + len(options) > 1  # a start may be a tuple or list
+def _shows_order(behavior: Behavior, count: int, keywords: list[str]) -> bool:
+    """`count` is the number of positional arguments."""
+    if behavior.order is Order.ALWAYS:
+        return True
+    if behavior.calls:  # only members with equal keys can swap
+        return count == 1 and "key" in keywords
+    return count + len(keywords) > 1  # the start of a sum may be a tuple or list
 
 
 def _is_set(value: object) -> bool:

@@ -21,8 +21,8 @@ from typing import Any, Final
 from dscheck.checker.notation.bytecode import list_bound_names, may_build_set
 from dscheck.checker.notation.code_index.contents import LEAVES, is_code, list_contents
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
-from dscheck.checker.notation.code_index.references import Kind
-from dscheck.checker.notation.code_names import LOOKUPS, used_names
+from dscheck.checker.notation.code_index.references import Kind, Reference
+from dscheck.checker.notation.code_names import LOOKUPS, is_generated_method, used_names
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
@@ -144,7 +144,11 @@ class SetUses:
         if isinstance(subject, str):
             return self._walk(self._attributes[subject])
         code, names, references = subject.__code__, used_names(subject.__code__), self._code.references
-        named = [one.value for one in references.list_from(subject) if one.kind not in _NOT_CALLED]
+        named = [
+            one.value
+            for one in references.list_from(subject)
+            if one.kind not in _NOT_CALLED and not _is_visible_consumer(one, subject)
+        ]
         is_open = id(subject) in references.gaps or subject in references.imported
         if is_open or "__subclasses__" in names or not LOOKUPS.isdisjoint(names):
             return _UNKNOWN
@@ -214,6 +218,21 @@ _UNKNOWN: Final = _Reach(has_set=True, has_consumer=True)
 def list_entry_points(instances: Iterable[Instance]) -> list[Any]:
     """Return the functions of the model that these call. A part of a formula has its own."""
     return list(dict.fromkeys(getattr(one.formula, "function", one.source) for one in instances))
+
+
+def _is_visible_consumer(reference: Reference, function: FunctionType) -> bool:
+    """Return whether it is a function such as `chain` whose calls the instrumentation finds by its name."""
+    if not is_consumer(reference.value):
+        return False
+    if is_generated_method(function):  # it is the factory of a field, and gets no argument
+        return True
+    if reference.name != reference.value.__name__ or (definition := find_syntax(function.__code__)) is None:
+        return False
+    nodes = list(ast.walk(definition))
+    callees = [node.func for node in nodes if isinstance(node, ast.Call)]
+    callees += [node.value for node in callees if isinstance(node, ast.Attribute)]
+    uses = (node for node in nodes if reference.name in (getattr(node, "id", ""), getattr(node, "attr", "")))
+    return all(use in callees for use in uses)
 
 
 def _builds_set(code: CodeType, names: frozenset[str]) -> bool:

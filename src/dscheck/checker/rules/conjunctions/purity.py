@@ -2,81 +2,64 @@
 
 That holds if it is *pure*: it changes no object, keeps no iterator, and has no `while` loop, which might end
 only because of an earlier test. Attributes are not resolved: `x.size` stands for every function of that name
-in the model's code. What is unknown is impure. A helper may return an iterator if its caller consumes that.
+in the model's code. A library function is impure unless it is in the table of Python's functions. A helper
+may return an iterator if its caller consumes that.
 """
 
 from __future__ import annotations
 
 import ast
 import builtins
-import itertools
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from dataclasses import is_dataclass
+from collections.abc import Iterator
+from copy import copy, deepcopy
+from dataclasses import is_dataclass, replace
 from enum import Enum, EnumType, auto
-from functools import cached_property
+from functools import _lru_cache_wrapper, cached_property
+from operator import getitem, itemgetter
 from types import FunctionType
 from typing import Any, Final
 
 from dscheck.checker.notation.actions import require
+from dscheck.checker.notation.closures import list_captured
+from dscheck.checker.notation.code_index.contents import is_code
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.type_calls import restore_builtin
 from dscheck.checker.rules.loop_helpers import as_comprehension
+from dscheck.checker.rules.plain_forms import Simplifier
+from dscheck.checker.rules.python_functions import (
+    Behavior,
+    Effect,
+    find_behavior,
+    list_behaviors,
+    list_iterated,
+    resolve_global,
+)
 from dscheck.checker.rules.variants import Definition
-from dscheck.common.syntax import Function, find_definition, list_bound_names, list_parameters
+from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, walk_scope
 
-_ITERATORS: Final = (enumerate, zip, reversed, map, filter, itertools.chain, itertools.pairwise)
-_COMBINATIONS: Final = (itertools.combinations, itertools.permutations, itertools.product)
-_LAZY: Final = frozenset(function.__name__ for function in (*_ITERATORS, *_COMBINATIONS))
-_CONSUMERS: Final = (
-    all,
-    any,
-    sum,
-    min,
-    max,
-    sorted,
-    list,
-    tuple,
-    set,
-    frozenset,
-    dict,
-    *_ITERATORS,
-    *_COMBINATIONS,
-)
-_FUNCTIONS: Final = (
-    *_CONSUMERS,
-    len,
-    abs,
-    range,
-    isinstance,
-    type,
-    super,
-    bool,
-    int,
-    float,
-    str,
-    repr,
-    divmod,
-    at,
-)
-_READING_METHODS: Final = frozenset(
-    (
-        *("get", "keys", "values", "items", "elements", "total", "count", "index", "copy"),
-        *("startswith", "endswith"),
-        *("issubset", "issuperset", "isdisjoint", "union", "intersection", "difference"),
-        *("all", "pairs", "in_flight", "is_majority", *_LAZY),
+_OF_NOTATION: Final = frozenset(("all", "pairs", "in_flight", "is_majority", "_replace"))
+"""The pure methods of models and named tuples."""
+_OF_CONTAINERS: Final = {name for cls in (list, set, deque, OrderedDict, Counter) for name in dir(cls)}
+_NEVER_IMPLICIT: Final = frozenset(
+    f"__{name}__"
+    for names in (
+        "init post_init init_subclass set_name call enter exit aenter aexit await aiter anext",
+        "set setattr setitem delattr delitem iadd isub ior iand",
     )
+    for name in names.split()
 )
-_OTHER_METHODS: Final = {
-    name for cls in (list, set, deque, OrderedDict, Counter) for name in dir(cls)
-} - _READING_METHODS
+"""The special methods that pure code runs only by a call that is checked."""
 _PURE_HELPER: Final = object()
 """Stands for a local function, which is checked with the function around it."""
+_COUNTER: Final = object()
+"""Stands for a local that starts as a constant, so that `+=` changes no object of the caller."""
 _STATEMENTS: Final = (
     *(ast.Return, ast.If, ast.For, ast.Match, ast.Assign, ast.AnnAssign, ast.Expr),
-    *(ast.Assert, ast.Raise, ast.Pass, ast.Continue, ast.Break),
+    *(ast.Assert, ast.Raise, ast.Pass, ast.Continue, ast.Break, ast.Try),
 )
 
 
@@ -92,7 +75,7 @@ class _Use(Enum):
 class Purity:
     def __init__(self, model: Model) -> None:
         self._code = code = model.layout.code
-        self._seen: set[tuple[Function, bool]] = set()
+        self._seen: set[tuple[FunctionType, bool]] = set()
         self.rejected: ast.AST | None = None
         """The innermost node because of which the last check has failed, if a node was the reason."""
         modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
@@ -119,25 +102,33 @@ class Purity:
             one
             for one in self._code.functions
             if one.__name__.startswith("__")
-            and not one.__name__.endswith("init__")
+            and one.__name__ not in _NEVER_IMPLICIT
             and not _is_generated(one)
         )
         return not self._code.gaps and all(map(self._is_pure_function, special))
 
     def _allows_attribute(self, name: str, use: _Use) -> bool:
         members = list(filter(callable, map(_unwrap_member, self._code.list_by_name(name))))
-        if name in _OTHER_METHODS or (use is not _Use.READ and not members and name not in _READING_METHODS):
+        methods = list_behaviors(name, only_methods=True)
+        is_known = name in _OF_NOTATION or (methods and all(_allows_behavior(one, use) for one in methods))
+        if not is_known and (name in _OF_CONTAINERS or (use is not _Use.READ and not members)):
             return False
-        return all(self._allows_object(member, use) for member in members)
+        # The functions that one of Python's gets are checked only if its call is resolved.
+        behaviors = filter(None, map(find_behavior, members))
+        return not any(one.calls for one in behaviors) and all(
+            self._allows_object(one, use) for one in members
+        )
 
     def _is_pure_function(self, function: FunctionType, *, is_consumed: bool = False) -> bool:
         node, _ = find_definition(function.__code__) or (None, "")
         if not isinstance(node, ast.FunctionDef):
             return False
-        if (node, is_consumed) in self._seen:
+        if (function, is_consumed) in self._seen:
             return True
-        self._seen.add((node, is_consumed))
+        self._seen.add((function, is_consumed))
         node = as_comprehension(node)
+        if definition := Definition.find(function):
+            node = Simplifier(definition).convert(node)
         helpers = [one for one in node.body if isinstance(one, ast.FunctionDef) and _is_fixed(one, node)]
         scope = _build_scope(node, function) | dict.fromkeys((one.name for one in helpers), _PURE_HELPER)
         blocks = [(one.body, scope | dict.fromkeys(_list_locals(one))) for one in helpers]
@@ -148,12 +139,12 @@ class Purity:
         return all(self._allows_all(ast.Module(block, []), names) for block, names in blocks)
 
     def _allows_all(self, root: ast.AST, scope: dict[str, object]) -> bool:
-        edges = [(node, parent) for parent in ast.walk(root) for node in ast.iter_child_nodes(parent)]
+        edges = list(_list_edges(root, scope))
         uses: dict[ast.AST, _Use] = {}
         for node, parent in edges:
             if isinstance(node, ast.Call):
                 uses |= dict.fromkeys(_list_passed_functions(node, scope), _Use.CALLED)
-                uses[node.func] = _Use.CONSUMED if _is_consumer(parent, scope) else _Use.CALLED
+                uses[node.func] = _Use.CONSUMED if _consumes(parent, node, scope) else _Use.CALLED
         for node, parent in edges:
             if not self._allows(node, parent, scope, uses.get(node, _Use.READ)):
                 self.rejected = self.rejected or node
@@ -162,6 +153,10 @@ class Purity:
 
     def _allows(self, node: ast.AST, parent: ast.AST, scope: dict[str, object], use: _Use) -> bool:
         match node:
+            case ast.Try(handlers=handlers, finalbody=final):
+                return _passes_control_flow([handler.type for handler in handlers], final, scope)
+            case ast.AugAssign(ast.Name(name)):
+                return scope.get(name) is _COUNTER
             case ast.stmt():
                 return isinstance(node, _STATEMENTS)
             case (
@@ -174,36 +169,88 @@ class Purity:
                 return False
             case ast.Subscript() if self._has_defaults:
                 return False
-            case ast.Name(name) if scope.get(name) is next:  # it advances an iterator that nothing else has
-                return isinstance(parent, ast.Call) and parent.func is node and _takes_generator(parent)
             case ast.Name(name) if scope.get(name) is getattr or scope.get(name) is hasattr:
                 attribute = _find_attribute_name(node, parent)
                 return attribute is not None and self._allows_attribute(attribute, _Use.READ)
+            case ast.Name() | ast.Attribute() if behavior := _find_behavior(node, scope):
+                is_call = isinstance(parent, ast.Call) and parent.func is node
+                if isinstance(parent, ast.Call) and is_call and _resolve(node, scope) in (iter, next):
+                    return _takes_new_iterator(parent, use, scope)
+                takes_function = any(isinstance(one, int) for one in behavior.calls)
+                return (is_call or not takes_function) and self._allows_object(_resolve(node, scope), use)
+            case ast.Attribute(ast.Constant(str(text)), "format"):
+                return "." not in text  # a field such as `{0.size}` reads an attribute
             case ast.Attribute(attr=name):
                 return self._allows_attribute(name, use)
             case ast.Name(name):
                 return self._allows_object(restore_builtin(scope.get(name)), use)
             case ast.Lambda():  # one that is kept would see later assignments
-                return isinstance(parent, ast.keyword) or _is_consumer(parent, scope)
+                is_passed = isinstance(parent, ast.Call) and node in _list_passed_functions(parent, scope)
+                return is_passed or isinstance(parent, ast.keyword)
             case ast.GeneratorExp():
-                return _is_consumer(parent, scope)
-            case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if _LAZY & {
-                name,
-                getattr(scope.get(name), "__name__", ""),
-            }:
-                return _is_consumer(parent, scope)
+                return _consumes(parent, node, scope)
+            case ast.Call(function) if _resolve(function, scope) is itemgetter:
+                return True
         return use is _Use.READ
 
     def _allows_object(self, value: object, use: _Use) -> bool:
         is_called = use is not _Use.READ
-        if value is _PURE_HELPER or any(value is function for function in _FUNCTIONS):
+        if value is _PURE_HELPER or value is at or value is super:
             return True
+        if value is getitem or value is itemgetter or type(value) is itemgetter:
+            return not self._has_defaults
+        if any(value is function for function in (replace, copy, deepcopy)):
+            return all(map(self._is_pure_function, self._list_initializers()))
+        if behavior := find_behavior(value):
+            return value is not next and _allows_behavior(behavior, use)
+        if type(value) is _lru_cache_wrapper:
+            return self._allows_object(value.__wrapped__, _Use.CALLED)
         if isinstance(value, FunctionType):
             return value is not require and self._is_pure_function(value, is_consumed=use is _Use.CONSUMED)
         if isinstance(value, type):
-            is_record = is_dataclass(value) and not hasattr(value, "__post_init__")
+            finish = getattr(value, "__post_init__", None)
+            is_record = is_dataclass(value) and is_called and (not finish or self._allows_object(finish, use))
             return not is_called or is_record or issubclass(value, tuple) or isinstance(value, EnumType)
         return not (is_called or callable(value))
+
+    def _list_initializers(self) -> list[FunctionType]:
+        return [one for one in self._code.functions if one.__name__ == "__post_init__"]
+
+
+def _allows_behavior(behavior: Behavior, use: _Use) -> bool:
+    """No part of the code can read what another has written to a log."""
+    if behavior.effect is Effect.CHANGES_FIRST or behavior.may_be_endless:
+        return False
+    return not behavior.is_lazy or use is not _Use.CALLED
+
+
+def _resolve(node: ast.expr, scope: dict[str, object]) -> object:
+    return resolve_global(node, lambda name: restore_builtin(scope.get(name)))
+
+
+def _find_behavior(node: ast.expr, scope: dict[str, object]) -> Behavior | None:
+    return find_behavior(_resolve(node, scope))
+
+
+def _list_edges(root: ast.AST, scope: dict[str, object]) -> Iterator[tuple[ast.AST, ast.AST]]:
+    """Yield each node with its parent, apart from the parts of a name such as `math.floor`."""
+    pending = [root]
+    for parent in pending:
+        if not (isinstance(parent, ast.Attribute) and _find_behavior(parent, scope)):
+            children = list(ast.iter_child_nodes(parent))
+            pending += children
+            yield from ((child, parent) for child in children)
+
+
+def _passes_control_flow(
+    classes: list[ast.expr | None], final: list[ast.stmt], scope: dict[str, object]
+) -> bool:
+    """Return whether a `try` catches only subclasses of Exception, and so lets a trial run end."""
+    named = [part for one in classes for part in (one.elts if isinstance(one, ast.Tuple) else [one])]
+    caught = [_resolve(part, scope) if part else None for part in named]
+    jumps = (ast.Return, ast.Break, ast.Continue, ast.Raise, ast.Assert)
+    has_jump = any(isinstance(node, jumps) for statement in final for node in ast.walk(statement))
+    return not has_jump and all(isinstance(cls, type) and issubclass(cls, Exception) for cls in caught)
 
 
 def _list_locals(node: ast.FunctionDef) -> list[str]:
@@ -221,9 +268,27 @@ def _is_fixed(helper: ast.FunctionDef, outer: ast.FunctionDef) -> bool:
 
 
 def _build_scope(node: ast.FunctionDef, function: FunctionType) -> dict[str, object]:
-    """Return the object of each name in a function; None for one that is not global."""
-    own = [*_list_locals(node), *function.__code__.co_freevars]
-    return vars(builtins) | function.__globals__ | dict.fromkeys(own)
+    """Return the object of each name in a function; None for a local, and for captured data."""
+    captured = list_captured(function)
+    scope = vars(builtins) | function.__globals__
+    scope |= {name: _keep_code(captured.get(name)) for name in function.__code__.co_freevars}
+    return scope | dict.fromkeys(_list_locals(node)) | dict.fromkeys(_list_counters(node), _COUNTER)
+
+
+def _keep_code(value: object) -> object:
+    return value if is_code(value) else None
+
+
+def _list_counters(function: ast.FunctionDef) -> list[str]:
+    """Return the locals that only `+=`, `-=` and the assignments of numbers bind."""
+    bindings = Counter(_list_locals(function))
+    for node in walk_scope(function.body):
+        match node:
+            case ast.Assign([ast.Name(name)], ast.Constant(int() | float())):
+                bindings[name] -= 1
+            case ast.AugAssign(ast.Name(name), ast.Add() | ast.Sub()):
+                bindings[name] -= 1
+    return [name for name, count in bindings.items() if not count]
 
 
 def _is_generated(function: FunctionType) -> bool:
@@ -250,27 +315,33 @@ def _find_attribute_name(callee: ast.AST, call: ast.AST) -> str | None:
 
 def _list_passed_functions(call: ast.Call, scope: dict[str, object]) -> list[ast.expr]:
     """Return the arguments that a built-in function calls."""
-    callee = scope.get(call.func.id) if isinstance(call.func, ast.Name) else None
-    passed: list[ast.expr] = []
-    if callee is map or callee is filter:
-        passed = call.args[:1]
-    elif callee is sorted or callee is min or callee is max:
-        passed = [keyword.value for keyword in call.keywords if keyword.arg in ("key", None)]
+    behavior = _find_behavior(call.func, scope)
+    if behavior is None or not behavior.calls or (_resolve(call.func, scope) is iter and len(call.args) == 1):
+        return []
+    passed = [keyword.value for keyword in call.keywords if keyword.arg in (*behavior.calls, None)]
+    last = max((position for position in behavior.calls if isinstance(position, int)), default=-1)
+    for position, argument in enumerate(call.args[: last + 1]):
+        if position in behavior.calls or isinstance(argument, ast.Starred):
+            passed.append(argument)
     return [node for node in passed if not isinstance(node, ast.Constant)]
 
 
-def _takes_generator(call: ast.Call) -> bool:
-    """Return whether a call has a new generator, and at most a default that is no iterator."""
-    match call.args:
-        case [ast.GeneratorExp()] | [ast.GeneratorExp(), ast.Constant() | ast.Name() | ast.UnaryOp()]:
-            return True
-    return False
+def _takes_new_iterator(call: ast.Call, use: _Use, scope: dict[str, object]) -> bool:
+    """Test a call of `iter` or `next`, which must advance only an iterator that nothing else has."""
+    if _resolve(call.func, scope) is iter:
+        return use is _Use.CONSUMED and len(call.args) == 1 and not isinstance(call.args[0], ast.Starred)
+    return bool(call.args) and isinstance(call.args[0], ast.GeneratorExp | ast.Call)
 
 
-def _is_consumer(node: ast.AST, scope: dict[str, object]) -> bool:
-    """Return whether a node is the only user of an iterator among its children."""
-    if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
-        if scope.get(node.func.id) is next:
-            return _takes_generator(node)
-        return any(scope.get(node.func.id) is consumer for consumer in _CONSUMERS)
-    return isinstance(node, ast.For | ast.comprehension | ast.Starred)
+def _consumes(parent: ast.AST, child: ast.AST, scope: dict[str, object]) -> bool:
+    """Return whether a node is the only user of an iterator that its child gives."""
+    if not isinstance(parent, ast.Call):
+        return isinstance(parent, ast.For | ast.comprehension | ast.Starred)
+    behavior = _find_behavior(parent.func, scope)
+    if (
+        behavior is None
+        and isinstance(parent.func, ast.Attribute)
+        and isinstance(parent.func.value, ast.Constant)
+    ):
+        return parent.func.attr == "join"
+    return behavior is not None and any(child is one for one in list_iterated(parent, behavior))

@@ -20,28 +20,39 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from inspect import CO_OPTIMIZED
 from types import CodeType, FrameType
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.checker.notation.bytecode import Span
 from dscheck.checker.rules.filters.conditions import Condition
-from dscheck.common.syntax import Source, find_source
+from dscheck.checker.rules.python_functions import find_behavior, list_iterated, resolve_global
+from dscheck.common.syntax import Comprehension, Source, find_source
 from dscheck.common.user_frames import nested_codes
 
-_CONSUMERS: Final = ("any", "all", "sum", "min", "max", "next", "sorted", "list", "tuple", "set", "frozenset")
-"""Built-in functions that keep no reference to a generator."""
-_BUILTINS: Final = {name: getattr(builtins, name) for name in (*_CONSUMERS, "isinstance", "len", "type")}
+_BUILTINS: Final = dict(vars(builtins))
 _INTROSPECTION: Final = frozenset(("locals", "vars", "eval", "exec", "dir"))
 """Functions that can read a local variable without naming it."""
 _FUNCTIONS = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
-_Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 _Loop = ast.For | ast.comprehension
 
 
 def list_local_names(code: CodeType) -> frozenset[str]:
     return frozenset((*code.co_varnames, *code.co_cellvars, *code.co_freevars))
+
+
+class _OuterNames(NamedTuple):
+    """What the names in a frame stand for, unless they are local."""
+
+    frame: FrameType
+    local: set[str]
+
+    def find(self, name: str) -> object:
+        return None if name in self.local else self.frame.f_globals.get(name, self.frame.f_builtins.get(name))
+
+    def is_builtin(self, name: str) -> bool:
+        return name not in self.frame.f_globals and self.find(name) is _BUILTINS[name]
 
 
 def find_condition(frame: FrameType, span: Span) -> Condition | None:
@@ -57,40 +68,36 @@ def find_condition(frame: FrameType, span: Span) -> Condition | None:
     )
     if loop is None or not _is_simple_target(loop.target):
         return None
-    shadowed = {name for inner in nested_codes(code) for name in list_local_names(inner)} | {*frame.f_globals}
-
-    def is_builtin(name: str) -> bool:
-        return name not in shadowed and frame.f_builtins.get(name) is _BUILTINS[name]
-
+    outer = _OuterNames(frame, {name for inner in nested_codes(code) for name in list_local_names(inner)})
     try:
         if isinstance(loop, ast.For):
-            tests = _list_statement_tests(source, loop, is_builtin)
+            tests = _list_statement_tests(source, loop, outer)
         else:
-            tests = _list_comprehension_tests(source, loop, frame, is_builtin)
-        condition = Condition(loop.target, ast.BoolOp(ast.And(), tests), is_builtin)
+            tests = _list_comprehension_tests(source, loop, frame, outer)
+        condition = Condition(loop.target, ast.BoolOp(ast.And(), tests), outer.is_builtin)
     except RecursionError:
         return None
     return condition if condition.can_reject else None
 
 
 def _list_comprehension_tests(
-    source: Source, loop: ast.comprehension, frame: FrameType, is_builtin: Callable[[str], bool]
+    source: Source, loop: ast.comprehension, frame: FrameType, outer: _OuterNames
 ) -> list[ast.expr]:
     whole = source.parents[loop]
-    assert isinstance(whole, _Comprehension)
+    assert isinstance(whole, Comprehension)
     names, position = _list_names([loop.target]), whole.generators.index(loop)
     # All clauses of a comprehension share one scope, except for its first iterable. So an earlier clause, or
     # this clause's own iterable, may read the `m` that the previous round of an outer loop left behind: `[...
     # for s in servers if s.ready or m.ok for m in s.inbox if m.term == 2]`. Then nothing is skipped.
-    outer = [part for other in whole.generators[:position] for part in (other.target, *other.ifs)]
-    outer += [other.iter for other in whole.generators[1 : position + 1]]
-    if names & _list_names(outer) or _is_captured(source, whole, names, is_builtin):
+    earlier = [part for other in whole.generators[:position] for part in (other.target, *other.ifs)]
+    earlier += [other.iter for other in whole.generators[1 : position + 1]]
+    if names & _list_names(earlier) or _is_captured(source, whole, names, outer):
         return []
     # In the innermost loop, the element expression may be a further test: a false element does not affect
     # `any` or a `sum` of Booleans, and a true one does not affect `all`.
     if not isinstance(whole, ast.GeneratorExp | ast.ListComp) or loop is not whole.generators[-1]:
         return loop.ifs
-    consumer = _find_consumer(source, whole, is_builtin)
+    consumer = _find_consumer(source, whole, outer)
     # Since Python 3.12, a list comprehension runs in the frame of the function around it, whose names
     # `is_builtin` has checked. Any other comprehension has its own frame, so that function is checked here.
     is_inlined = isinstance(whole, ast.ListComp) and frame.f_code.co_name != "<listcomp>"
@@ -119,7 +126,7 @@ def _is_called_by_parent(source: Source, frame: FrameType, consumer: str) -> boo
     )
 
 
-def _list_statement_tests(source: Source, loop: ast.For, is_builtin: Callable[[str], bool]) -> list[ast.expr]:
+def _list_statement_tests(source: Source, loop: ast.For, outer: _OuterNames) -> list[ast.expr]:
     names = _list_names([loop.target])
     function = next(node for node in source.ancestors(loop) if isinstance(node, _FUNCTIONS))
     for node in ast.walk(function):
@@ -127,7 +134,7 @@ def _list_statement_tests(source: Source, loop: ast.For, is_builtin: Callable[[s
             return []
         if isinstance(node, ast.Name) and node.id in names and not _is_loop_local(source, node, loop):
             return []
-    if _is_captured(source, function, names, is_builtin):
+    if _is_captured(source, function, names, outer):
         return []
     tests: list[ast.expr] = []
     body = loop.body
@@ -161,7 +168,7 @@ def _is_loop_local(source: Source, name: ast.Name, loop: ast.For) -> bool:
         if isinstance(node, ast.For) and name.id in _list_names([node.target]):
             is_inside = child is node.target or child in node.body
             return is_inside and node not in source.ancestors(loop)
-        if isinstance(node, _Comprehension):
+        if isinstance(node, Comprehension):
             first = node.generators[0].iter
             is_bound = name.id in _list_names(other.target for other in node.generators)
             if is_bound and name not in ast.walk(first):
@@ -170,35 +177,50 @@ def _is_loop_local(source: Source, name: ast.Name, loop: ast.For) -> bool:
     return False
 
 
-def _is_captured(source: Source, scope: ast.AST, names: set[str], is_builtin: Callable[[str], bool]) -> bool:
+def _is_captured(source: Source, scope: ast.AST, names: set[str], outer: _OuterNames) -> bool:
     """Return whether something in `scope` may read the names after their iteration has ended.
 
     A nested function, class or generator that mentions a name may run later, as `lambda: m.term` does. Two
-    cases are safe: a generator that goes directly to one of `_CONSUMERS`, and a lambda whose own parameter
-    has the name.
+    cases are safe: a generator that is used up at once, and a lambda or generator whose own variable has the
+    name.
     """
     for node in ast.walk(scope):
         if isinstance(node, ast.Name) and node.id in _INTROSPECTION:
             return True
         if node is scope or not isinstance(node, _FUNCTIONS | ast.ClassDef | ast.GeneratorExp):
             continue
-        if isinstance(node, ast.GeneratorExp) and _find_consumer(source, node, is_builtin):
+        if isinstance(node, ast.GeneratorExp) and _is_used_up(source, node, outer):
             continue
-        own = {argument.arg for argument in node.args.args} if isinstance(node, ast.Lambda) else set()
-        if (names - own) & _list_names([node]):
+        if (names - _list_own_names(node)) & _list_names([node]):
             return True
     return False
 
 
-def _find_consumer(source: Source, generator: ast.expr, is_builtin: Callable[[str], bool]) -> str:
-    """Return the name of the built-in function that consumes the generator; empty if there is none.
+def _list_own_names(node: ast.AST) -> set[str]:
+    match node:
+        case ast.Lambda(parameters):
+            return {argument.arg for argument in parameters.args}
+        case ast.GeneratorExp(_, clauses):  # its first iterable is evaluated at once
+            return _list_names(clause.target for clause in clauses)
+    return set()
 
-    The generator must be the only positional argument, except for the default of `next`.
-    """
+
+def _is_used_up(source: Source, iterator: ast.expr, outer: _OuterNames) -> bool:
+    """Return whether an iterator goes to a function of Python that does not keep it, or to a `*`."""
+    match source.parents[iterator]:
+        case ast.Call(function) as call if behavior := find_behavior(resolve_global(function, outer.find)):
+            if behavior.is_pure and iterator in list_iterated(call, behavior):
+                return not behavior.is_lazy or _is_used_up(source, call, outer)
+        case ast.Call(ast.Attribute(ast.Constant(str()), "join")) | ast.Starred():
+            return True
+    return False
+
+
+def _find_consumer(source: Source, generator: ast.expr, outer: _OuterNames) -> str:
+    """Return the name of the built-in function whose only positional argument it is, or an empty text."""
     match source.parents[generator]:
-        case ast.Call(func=ast.Name(id=name), args=[first, *others]) if name in _CONSUMERS:
-            if first is generator and (not others or name == "next") and is_builtin(name):
-                return name
+        case ast.Call(ast.Name(name), [first]) if first is generator and name in _BUILTINS:
+            return name if outer.is_builtin(name) else ""
     return ""
 
 

@@ -28,8 +28,9 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     only,
     unite,
 )
-from dscheck.checker.rules.audits.key_uses.syntax import find_bound, list_body, walk_scope
+from dscheck.checker.rules.audits.key_uses.syntax import find_bound, list_body
 from dscheck.checker.rules.audits.operands import find_syntax
+from dscheck.common.syntax import walk_scope
 
 _ANY: Final = (BaseException,)
 _JUMPS: Final = (ast.Return, ast.Break, ast.Continue)

@@ -49,7 +49,6 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     unite,
 )
 from dscheck.checker.rules.audits.key_uses.syntax import (
-    Comprehension,
     as_dict_comprehension,
     find_bound,
     find_read_once,
@@ -57,6 +56,7 @@ from dscheck.checker.rules.audits.key_uses.syntax import (
     merge_sorts,
 )
 from dscheck.common.errors import ModelError
+from dscheck.common.syntax import Comprehension
 
 _RESULTS: Final[dict[type, type]] = {
     ast.ListComp: list,

@@ -6,12 +6,9 @@ import ast
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any
 
-from dscheck.common.syntax import Function, list_bound_names, list_parameters
-
-Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
-_SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
+from dscheck.common.syntax import Function, list_bound_names, list_parameters, walk_scope, walk_unrepeated
 
 
 @lru_cache(maxsize=4096)
@@ -21,14 +18,6 @@ def find_bound(*nodes: ast.AST) -> frozenset[str]:
 
 def list_body(definition: Function) -> Sequence[ast.AST]:
     return definition.body if isinstance(definition.body, list) else [definition.body]
-
-
-def walk_scope(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """Yield the nodes outside of nested functions and classes."""
-    for node in nodes:
-        yield node
-        if not isinstance(node, _SCOPES):
-            yield from walk_scope(ast.iter_child_nodes(node))
 
 
 @lru_cache(maxsize=1024)
@@ -50,7 +39,7 @@ def find_read_once(definition: Function) -> frozenset[ast.expr | str]:
     nodes = list(ast.walk(definition))
     loads = _count_loads(nodes)
     loads.update(list_bound_names(node.target for node in nodes if isinstance(node, ast.AugAssign)))
-    in_body = _count_loads(_walk_unrepeated(list_body(definition)))
+    in_body = _count_loads(walk_unrepeated(list_body(definition)))
     found: set[ast.expr | str] = {
         name for name in list_parameters(definition) if in_body[name] == loads[name] < 2
     }
@@ -61,7 +50,7 @@ def find_read_once(definition: Function) -> frozenset[ast.expr | str]:
                 case ast.Assign([ast.Name(name) as target]) | ast.AnnAssign(ast.Name(name) as target):
                     if (
                         loads[name] < 2
-                        and loads[name] == _count_loads(_walk_unrepeated(block[position + 1 :]))[name]
+                        and loads[name] == _count_loads(walk_unrepeated(block[position + 1 :]))[name]
                     ):
                         found.add(target)
     return frozenset(found)
@@ -69,18 +58,6 @@ def find_read_once(definition: Function) -> frozenset[ast.expr | str]:
 
 def _count_loads(nodes: Iterable[ast.AST]) -> Counter[str]:
     return Counter(node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load))
-
-
-def _walk_unrepeated(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
-    """Yield the nodes that are evaluated at most once when these are."""
-    for node in nodes:
-        yield node
-        if isinstance(node, Comprehension):
-            yield from _walk_unrepeated([node.generators[0].iter])
-        elif isinstance(node, ast.For):
-            yield from _walk_unrepeated([node.iter])
-        elif not isinstance(node, (ast.AsyncFor, ast.While, *_SCOPES)):
-            yield from _walk_unrepeated(ast.iter_child_nodes(node))
 
 
 def list_unconditional_assignments(part: ast.expr, test: ast.expr) -> Iterator[ast.NamedExpr]:
