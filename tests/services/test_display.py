@@ -213,6 +213,16 @@ def test_action_and_setup_show_rows():
     assert list(initial)[1].startswith("db1.rows('notes') = Row(id=1, text='b')")
 
 
+def test_ids_of_two_states_need_not_be_comparable():
+    class Rekeyed(Direct):
+        @action
+        def rekey(self):
+            self.db.delete("notes")
+            self.db.insert("notes", id=Caller(None))
+
+    assert len(Stepper(Rekeyed).take("rekey").notes) == 2
+
+
 def test_follow_shows_rows():
     trace = follow(Direct, [{"action": "rewrite"}]).trace
     assert trace.steps[0].notes[-1] == "db1 commits an insert into notes: Row(id=2, text='</script>\\n')"

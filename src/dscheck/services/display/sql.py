@@ -79,7 +79,7 @@ class SqlPresentation(Presentation):
 
     def describe_changes(self, earlier: Self) -> Iterator[tuple[str, str]]:
         old, new = earlier._committed, self._committed
-        for key in sorted(old | new):
+        for key in old | new:
             if old.get(key) != new.get(key):
                 change = _describe_write(key, old.get(key), new.get(key))
                 yield _name_table(key.table), f"{self._db} commits {change}"
