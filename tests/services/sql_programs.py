@@ -5,7 +5,10 @@ Most use one table, `t(id, name UNIQUE, v)`, which begins with the rows of `SEED
 
 from ast import literal_eval
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
+from itertools import count
 from random import Random
 from typing import NamedTuple
 
@@ -15,6 +18,7 @@ from dscheck.services.sql_engine import (
     Connection,
     ForeignKey,
     IdCounter,
+    Reply,
     Row,
     Statement,
     Storage,
@@ -178,6 +182,32 @@ class Insert(NamedTuple):
         return f"INSERT {into} RETURNING id, name, v"
 
 
+class Advisory(NamedTuple):
+    method: str
+    """That of the model, which with `pg_` before it is PostgreSQL's function."""
+    key: int = 1
+    shared: bool = False
+
+    def call(self, target):
+        return getattr(target, self.method)(self.key, shared=self.shared)
+
+    def to_sql(self, product):
+        if product == "postgres":
+            return f"SELECT pg_{self.method}{'_shared' if self.shared else ''}({self.key})"
+        return {
+            "advisory_lock": f"SELECT IF(GET_LOCK('{self.key}', 1000), '', NULL)",
+            "try_advisory_lock": f"SELECT GET_LOCK('{self.key}', 0)",
+            "advisory_unlock": f"SELECT RELEASE_LOCK('{self.key}')",
+        }[self.method]
+
+
+class Close(NamedTuple):
+    """The end of a connection outside a transaction. A server's connections are reused instead."""
+
+    def to_sql(self, product):
+        return "SELECT pg_advisory_unlock_all()" if product == "postgres" else "DO RELEASE_ALL_LOCKS()"
+
+
 class End(NamedTuple):
     verb: str
 
@@ -192,14 +222,66 @@ COMMIT, ROLLBACK = End("COMMIT"), End("ROLLBACK")
 
 
 class Client(NamedTuple):
-    """A transaction if its last operation is an `End`, and otherwise statements in autocommit mode."""
+    """Its operations from `begin` up to an `End` are a transaction. Any others run in autocommit mode."""
 
     isolation: str
     operations: tuple
+    begin: int = 0
 
     @property
     def is_autocommit(self):
-        return not isinstance(self.operations[-1], End)
+        return not self.is_in_transaction(self.begin)
+
+    def is_in_transaction(self, index):
+        return index >= self.begin and any(isinstance(one, End) for one in self.operations[index:])
+
+
+def _make_program(*clients, level="read committed"):
+    return tuple(Client(level, operations) for operations in clients)
+
+
+_EXCLUSIVE, _SHARED = Advisory("advisory_xact_lock"), Advisory("advisory_xact_lock", shared=True)
+_LOCK, _TRY, _UNLOCK = map(Advisory, ("advisory_lock", "try_advisory_lock", "advisory_unlock"))
+_ADD = Update("v = v + 1", "id = 1")
+ADVISORY_PROGRAMS = {
+    "queue": (
+        ["postgres"],
+        _make_program((_SHARED, COMMIT), (_EXCLUSIVE,), (Advisory("try_advisory_xact_lock", shared=True),)),
+    ),
+    "cycle through a queue": (
+        ["postgres"],
+        _make_program((_SHARED, _ADD, COMMIT), (_EXCLUSIVE, COMMIT), (_ADD, _SHARED, COMMIT)),
+    ),
+    "upgrades": (["postgres"], _make_program((_SHARED, _EXCLUSIVE, COMMIT), (_SHARED, _EXCLUSIVE, COMMIT))),
+    "attempt with waiters": (
+        ["postgres"],
+        _make_program((_SHARED, Advisory("try_advisory_xact_lock"), COMMIT), (_EXCLUSIVE,)),
+    ),
+    "cycle with a row": (["postgres"], _make_program((_EXCLUSIVE, _ADD, COMMIT), (_ADD, _EXCLUSIVE, COMMIT))),
+    "snapshot": (
+        ["postgres"],
+        _make_program(
+            (_EXCLUSIVE, _ADD, COMMIT), (_EXCLUSIVE, Select("id = 1"), COMMIT), level="repeatable read"
+        ),
+    ),
+    "aborted transaction": (
+        ["postgres"],
+        _make_program((_LOCK, Insert(1, None, 1), _UNLOCK, ROLLBACK, Close()), (_TRY, Close())),
+    ),
+    "two requests": (
+        list(LEVELS),
+        _make_program((_LOCK, _LOCK, _UNLOCK, _UNLOCK, Close()), (_TRY, _TRY, Close())),
+    ),
+    "cycle after writes": (
+        ["mariadb", "postgres"],
+        _make_program(
+            (_ADD, _LOCK, _LOCK._replace(key=2), COMMIT, Close()),
+            (_LOCK._replace(key=2), _LOCK, Close()),
+        ),
+    ),
+}
+"""Cases that few generated programs have, each with the products that can run it."""
+MIXED_CYCLE = _make_program((_LOCK, _ADD, COMMIT, Close()), (_ADD, _LOCK, COMMIT, Close()))
 
 
 def generate_operation(random):
@@ -339,6 +421,49 @@ def generate_indexed_program(product, seed):
     return Schema(has_index=True), tuple(Client(level, (generate(), generate(), COMMIT)) for _ in range(2))
 
 
+def generate_advisory_program(product, seed):
+    """Return clients that take advisory locks and row locks. On MariaDB, they may wait forever."""
+    random = Random(f"{product} {seed}")
+    level, is_postgres = random.choice(LEVELS[product]), product == "postgres"
+    has_shared = is_postgres and random.random() < 0.5
+
+    def lock(*methods):
+        return Advisory(
+            random.choice(methods), random.choice([1, 1, 2]), has_shared and random.random() < 0.6
+        )
+
+    def lock_connection():
+        return lock("advisory_lock", "advisory_lock", "try_advisory_lock")
+
+    def generate():
+        of_rows = [Update("v = v + 1", "id = 1"), Update("v = v + 1", "id = 1"), Select(), Insert(1, None, 1)]
+        of_keys = [lock_connection(), lock("advisory_lock", "advisory_unlock")]
+        if is_postgres:
+            of_keys += [lock("advisory_xact_lock"), lock("advisory_xact_lock", "try_advisory_xact_lock")]
+        return random.choice(random.choice([of_rows, of_keys, of_keys]))
+
+    def generate_client(size):
+        before = [lock_connection() for _ in range(size > 1 and random.random() < 0.4)]
+        operations = [*before, *(generate() for _ in range(size or 1))]
+        if size:
+            operations.append(random.choice([COMMIT, COMMIT, ROLLBACK]))
+        methods = (one.method for one in operations if isinstance(one, Advisory))
+        if any("xact" not in method for method in methods):
+            operations.append(Close())
+        return Client(level, tuple(operations), len(before))
+
+    return tuple(map(generate_client, random.choice([(2, 2), (2, 2), (3, 1), (3, 2), (2, 0, 0)])))
+
+
+def list_advisory_programs(product, first_seed=0):
+    """Yield those whose clients meet, and never wait forever."""
+    for seed in count(first_seed):
+        program = generate_advisory_program(product, seed)
+        with suppress(WaitsForeverError):
+            if len(list_outcomes(ENGINES[product], program)) > 1:
+                yield program
+
+
 def describe(product, program):
     return "\n".join(
         f"{client.isolation}: {'; '.join(operation.to_sql(product) for operation in client.operations)}"
@@ -355,7 +480,14 @@ def to_plain(result):
     return () if result is None else result
 
 
-class _Builder(sql._Statements):
+class WaitsForeverError(Exception):
+    """Transactions wait for each other, and the server does not detect it."""
+
+
+class _Builder(sql.SqlConnection):
+    def __init__(self):
+        pass
+
     def _submit(self, statement):
         return statement
 
@@ -366,7 +498,7 @@ class _Builder(sql._Statements):
         return Statement("ROLLBACK")
 
 
-def _list_branches(engine_class, state, statement):
+def _list_branches(engine_class, state, act):
     """Yield the engine after a statement for each way to choose, and the freedoms that it has used."""
 
     class Replaying(engine_class):
@@ -383,13 +515,23 @@ def _list_branches(engine_class, state, statement):
     while pending:
         picks, used = pending.pop(), []
         engine = Replaying(PlainStorage(state))
-        engine.execute(statement)
+        act(engine)
         engine.store()
         yield engine, frozenset(used)
 
 
+def _perform(client, index, connection, engine):
+    if isinstance(operation := client.operations[index], Close):
+        engine.replies.append((Statement("ADVISORY UNLOCK", connection=connection), Reply()))
+        engine.disconnect(connection)
+        return
+    statement = replace(operation.call(_Builder()), connection=connection, isolation=client.isolation)
+    engine.execute(replace(statement, is_autocommit=not client.is_in_transaction(index)))
+
+
 def _name_freedom(option):
     names = {"victim": "deadlock victim", "SSI": "SSI", "first": "order of waiters", "insert": "race"}
+    names |= {"ahead": "order of waiters", "attempt": "version"}
     return next((name for word, name in names.items() if word in option), "plan")
 
 
@@ -410,20 +552,15 @@ def list_outcomes(engine_class, program, order=None, schema=ONE_TABLE):
             if number not in waiting and len(results[number]) < len(client.operations)
         ]
         if not ready:
-            assert not state._sessions, "a transaction waits forever"
+            if state._sessions:
+                raise WaitsForeverError(state._sessions)
             outcomes[results, sum(map(to_plain, state._table_rows.values()), ())].append(freedoms)
         elif order is not None:
             index = next(index for index, number in enumerate(order) if number in ready)
             ready, order = [order[index]], order[:index] + order[index + 1 :]
         for number in ready:
-            client = program[number]
-            statement = replace(
-                client.operations[len(results[number])].call(_Builder()),
-                connection=Connection(Caller(None), number),
-                isolation=client.isolation,
-                is_autocommit=client.is_autocommit,
-            )
-            for engine, used in _list_branches(engine_class, state, statement):
+            act = partial(_perform, program[number], len(results[number]), Connection(Caller(None), number))
+            for engine, used in _list_branches(engine_class, state, act):
                 after = list(results)
                 for ended, reply in engine.replies:
                     after[ended.connection.number] += (
@@ -438,6 +575,8 @@ def list_outcomes(engine_class, program, order=None, schema=ONE_TABLE):
 
 def explore_outcomes(product, program):
     """Return the outcomes that a search of the service finds."""
+
+    uses_connections = any(Close in map(type, client.operations) for client in program)
 
     class Runner(Node):
         results: tuple = var(())
@@ -456,12 +595,20 @@ def explore_outcomes(product, program):
         @process
         def run(self, c: Runner):
             number = self.runners.index(c)
-            target = (
-                self.db if program[number].is_autocommit else self.db.transaction(program[number].isolation)
-            )
+            owner = self.db.connect() if uses_connections else self.db
+            target = owner
             for index in range(len(program[number].operations)):
+                if not program[number].is_in_transaction(index):
+                    target = owner
+                elif index == program[number].begin:
+                    target = owner.transaction(program[number].isolation)
+                operation = program[number].operations[index]
+                is_of_connection = isinstance(operation, Advisory) and "xact" not in operation.method
                 try:
-                    result = to_plain((yield from program[number].operations[index].call(target)))
+                    if isinstance(operation, Close):
+                        result = to_plain(owner.close())
+                    else:
+                        result = to_plain((yield from operation.call(owner if is_of_connection else target)))
                 except sql.SqlError as error:
                     result = error.__class__.__name__
                 c.results += (result,)

@@ -62,6 +62,9 @@ def execute(connection, text):
             return _ERRORS[error.args[0]]
         if text.startswith("BEGIN;"):
             cursor.nextset()
+        if re.search("advisory|_LOCK", text):
+            value = cursor.fetchone()[0] if cursor.description else ""
+            return () if value == "" else bool(value)
         if cursor.description:
             return tuple(sorted(map(tuple, cursor.fetchall()), key=repr))
         return cursor.rowcount if re.search(r"UPDATE \w+ SET|DELETE", text) else ()
@@ -97,7 +100,9 @@ def _prepare(product, connection, client):
     texts = [operation.to_sql(product) for operation in client.operations]
     if product == "postgres":
         execute(connection, f"SET default_transaction_isolation = '{client.isolation}'")
-        return texts if client.is_autocommit else [f"BEGIN; {texts[0]}", *texts[1:]]
+        if not client.is_autocommit:
+            texts[client.begin] = f"BEGIN; {texts[client.begin]}"
+        return texts
     execute(connection, f"SET SESSION TRANSACTION ISOLATION LEVEL {client.isolation}")
     execute(connection, f"SET SESSION innodb_snapshot_isolation = {product == 'mariadb-snapshot'}")
     connection.autocommit(client.is_autocommit)
@@ -176,21 +181,27 @@ class Server:
         while True:
             unanswered = wait(futures.values(), _POLL_SECONDS).not_done
             waiting = [number for number, future in futures.items() if future in unanswered]
-            if not waiting or self._are_blocked([self.connections[number] for number in waiting]):
+            if not waiting or self.are_blocked([self.connections[number] for number in waiting]):
                 return waiting
 
-    def _are_blocked(self, connections):
+    def are_blocked(self, connections):
         """Return False during a deadlock, which the server is about to break."""
         if self.product == "postgres":
             pids = [connection.info.backend_pid for connection in connections]
             blockers = dict(
                 execute(self.admin, f"SELECT pid, pg_blocking_pids(pid) FROM unnest(ARRAY{pids}) pid")
             )
-            try:
-                TopologicalSorter(blockers).prepare()
-            except CycleError:
-                return False
-            return all(blockers.values())
+            return all(blockers.values()) and not _has_cycle(blockers)
+        # The holder of a lock changes before its waiter wakes up.
+        holder = "IS_USED_LOCK(SUBSTRING_INDEX(SUBSTRING_INDEX(info, '''', 2), '''', -1))"
+        with self.admin.cursor() as cursor:
+            cursor.execute(
+                f"SELECT id, {holder} FROM information_schema.processlist WHERE state = 'User lock'"
+            )
+            holders = dict(cursor.fetchall())
+        if not all(holders.values()) or _has_cycle({waiter: [one] for waiter, one in holders.items()}):
+            return False
+        connections = [one for one in connections if one.thread_id() not in holders]
         # A waiter is listed before the search for a deadlock, and is counted until its thread has woken up.
         # A wait in a cascade is never counted, so there only its duration shows that the search is over.
         for _ in connections:
@@ -204,6 +215,14 @@ class Server:
             if set(map(int, listed)) != {connection.thread_id() for connection in connections}:
                 return False
         return True
+
+
+def _has_cycle(blockers):
+    try:
+        TopologicalSorter(blockers).prepare()
+    except CycleError:
+        return True
+    return False
 
 
 def _pick(prefix, taken, pending, ready):

@@ -6,6 +6,7 @@ its own must occur on the server. The others are counted by the freedom that the
 
 import os
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from functools import cache, partial
 from itertools import count, islice
 
@@ -29,7 +30,7 @@ from services.sql_programs import (
     describe,
     list_outcomes,
 )
-from services.sql_servers import list_interleaved_outcomes, start_server
+from services.sql_servers import execute, list_interleaved_outcomes, start_server
 
 pytestmark = pytest.mark.server
 FIRST_SEED = int(os.environ.get("DSCHECK_SQL_SEED", "0"))
@@ -107,6 +108,35 @@ def test_generated_programs_agree(server):
 def test_programs_with_other_schemas_agree(server, generate, number):
     share = compare(server, (generate(server.product, FIRST_SEED + n) for n in range(number)))
     assert share > 0.4, "the model's freedoms hide too much"
+
+
+def test_programs_with_advisory_locks_agree(server):
+    programs = islice(sql_programs.list_advisory_programs(server.product, FIRST_SEED), PROGRAMS)
+    assert compare(server, ((ONE_TABLE, program) for program in programs)) > 0.6
+
+
+def test_the_rare_cases_of_advisory_locks_agree(server):
+    cases = sql_programs.ADVISORY_PROGRAMS.values()
+    compare(server, ((ONE_TABLE, program) for products, program in cases if server.product in products))
+
+
+@pytest.mark.parametrize("name", [system_param("mariadb")])
+def test_mariadb_detects_no_cycle_with_both_kinds_of_locks(name):
+    with start_server(name) as server, ThreadPoolExecutor(1) as pool:
+        server.list_outcomes((Client("read committed", (Select(),)),))  # creates the table
+        first, second, _ = server.connections
+        execute(first, "SET innodb_lock_wait_timeout = 1")
+        execute(first, "DO GET_LOCK('1', 1000)")
+        execute(second, "BEGIN")
+        execute(second, "UPDATE t SET v = 5 WHERE id = 1")
+        waiter = pool.submit(execute, second, "SELECT GET_LOCK('1', 1000)")
+        while not server.are_blocked([second]):
+            pass
+        try:
+            assert execute(first, "UPDATE t SET v = 6 WHERE id = 1") == "LockNotAvailable"
+        finally:
+            execute(first, "DO RELEASE_ALL_LOCKS()")
+        assert waiter.result() is True
 
 
 class LosesUpdates(PostgresEngine):

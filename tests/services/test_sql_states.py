@@ -8,6 +8,8 @@ from dscheck import Model, Node, Verdict, always, budget, explore, param, proces
 from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.search import attempts
 from dscheck.services import MariaDB, Postgres, SqlError
+from services import sql_programs
+from services.sql_programs import COMMIT, ENGINES, ONE_TABLE, Client, Insert, list_outcomes
 
 
 class App(Node): ...
@@ -62,3 +64,82 @@ def test_the_first_error_of_a_call_does_not_restart_the_search(monkeypatch):
     monkeypatch.setattr(attempts, "with_precision", restart)
     count(Deposits(losses=1))
     assert len(precisions) == 1, "only the first stored object needs another precision"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mariadb", [False, True])
+def test_clients_that_wait_for_each_other_are_symmetric(mariadb):
+    model = Deposits(mariadb=mariadb, losses=1)
+    result = explore(model, symmetry="on", audit="none")
+    assert (result.states, result.transitions, result.depth) == count(model, symmetry="off")
+    assert result.symmetry.visited < 0.6 * result.states
+
+
+GENERATORS = {
+    "random": lambda product, seed: (ONE_TABLE, sql_programs.generate_program(product, seed)),
+    "contended": lambda product, seed: (ONE_TABLE, sql_programs.generate_contended_program(product, seed)),
+    "foreign keys": sql_programs.generate_family_program,
+    "index": sql_programs.generate_indexed_program,
+    "advisory": lambda product, seed: (
+        ONE_TABLE,
+        next(sql_programs.list_advisory_programs(product, 9 * seed)),
+    ),
+}
+
+
+def compare_engines(product, changed_engine, kind):
+    for seed in range(12):
+        schema, program = GENERATORS[kind](product, seed)
+        outcomes = list_outcomes(changed_engine, program, schema=schema).keys()
+        assert outcomes == list_outcomes(ENGINES[product], program, schema=schema).keys(), seed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", GENERATORS)
+@pytest.mark.parametrize("product", ENGINES)
+def test_outcomes_do_not_depend_on_the_order_of_sessions(product, kind):
+    class Reversed(ENGINES[product]):
+        def _load_sessions(self, connections=()):
+            return super()._load_sessions(connections)[::-1]
+
+    compare_engines(product, Reversed, kind)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", GENERATORS)
+@pytest.mark.parametrize("product", ENGINES)
+def test_the_topics_find_every_session_that_matters(product, kind):
+    class LoadsAll(ENGINES[product]):
+        def _load_sessions(self, connections=()):
+            return super()._load_sessions(self.storage._sessions)
+
+    compare_engines(product, LoadsAll, kind)
+
+
+def test_equal_keys_of_different_types_conflict():
+    first, second = (Client("read committed", (Insert(key, None, 1), COMMIT)) for key in (3, 3.0))
+    [(results, _)] = list_outcomes(ENGINES["postgres"], (first, second), (0, 1, 0, 1))
+    assert results[1][0] == "UniqueViolation"
+
+
+@pytest.mark.slow
+def test_a_statement_reads_no_other_table_and_no_other_session():
+    class Separate(Model):
+        apps: int = param(1)
+
+        def setup(self):
+            [self.db] = self.make(Postgres, 1, "db")
+            for app in self.make(App, self.apps, "app"):
+                self.db.create_table(app.name)
+
+        @process
+        async def write(self, app: App):
+            async with self.db.transaction() as tx:
+                await tx.insert(app.name, paid=False)
+                await tx.update(app.name, {"paid": True})
+
+    def count_runs(apps):
+        result = explore(Separate(apps=apps), audit="none", auto_walks=False)
+        return next(cost.tracked_runs for cost in result.profile if cost.name == "write")
+
+    assert count_runs(3) == 3 * count_runs(1)

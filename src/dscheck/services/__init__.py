@@ -4,6 +4,7 @@ Each is a node, which you can subclass. Its methods marked @simplification say w
 
     sql.py            SQL tables: the calls, and the connections
     sql_engine.py     rows, statements and locks
+    sql_advisory.py   advisory locks
     sql_postgres.py   the rules of PostgreSQL
     sql_innodb.py     those of MariaDB
     store.py          a key-value or object store, and a cache that watches it
@@ -27,7 +28,7 @@ from dscheck.services.queue import Delivery, Queue
 from dscheck.services.rabbitmq import RabbitMQ
 from dscheck.services.redis import Redis
 from dscheck.services.s3 import S3
-from dscheck.services.sql import MariaDB, Postgres, Sql, Transaction
+from dscheck.services.sql import MariaDB, Postgres, Sql, SqlConnection, Transaction
 from dscheck.services.sql_engine import (
     ConnectionLost,
     Deadlock,
@@ -70,6 +71,7 @@ __all__ = [
     "SQSFifo",
     "SerializationFailure",
     "Sql",
+    "SqlConnection",
     "SqlError",
     "Store",
     "Transaction",

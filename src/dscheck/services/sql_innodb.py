@@ -14,11 +14,11 @@ from numbers import Real
 from typing import Any, NamedTuple
 
 from dscheck import ModelError
+from dscheck.services.sql_advisory import AdvisoryEngine, find_request
 from dscheck.services.sql_engine import (
     Blocked,
     Condition,
     Deadlock,
-    Engine,
     ForeignKey,
     ForeignKeyViolation,
     Key,
@@ -115,7 +115,7 @@ def _get_table_topic(table: str) -> Topic:
     return "table", table
 
 
-class InnoDbEngine(Engine):
+class InnoDbEngine(AdvisoryEngine):
     session_class = _Session
     snapshot_isolation = False
 
@@ -148,6 +148,13 @@ class InnoDbEngine(Engine):
         return self.list_others(but, topic) if but else self.list_sessions(topic)
 
     def start(self, session: _Session, statement: Statement) -> None:
+        if request := statement.request:
+            if not request.is_of_connection or request.lock.mode == "SHARE":
+                raise ModelError(
+                    f"{statement}: only PostgreSQL has this lock; for GET_LOCK, call advisory_lock(key) on "
+                    "the result of connect()"
+                )
+            return
         if statement.lock == "NO KEY UPDATE":
             raise ModelError(f"{statement}: only PostgreSQL has this lock; give for_update=True")
         if statement.values[:1] == (("id", 0),) and self.get_counter(statement.table).generates_ids:
@@ -490,6 +497,10 @@ class InnoDbEngine(Engine):
 
     # -- waits
 
+    def is_same_detector(self, waiter: Session, other: Session) -> bool:
+        """InnoDB knows nothing of the locks of GET_LOCK, which are metadata locks of the server."""
+        return (find_request(waiter) is None) == (find_request(other) is None)
+
     def _lock(self, session: _Session, lock: Lock, *, has_gap: bool = True) -> None:
         self._wait(session, lock, has_gap=has_gap)
         session.locks |= {lock}
@@ -595,6 +606,8 @@ class InnoDbEngine(Engine):
         session.cursor, session.passed_writes, session.may_use_index = None, {}, False
 
     def fail(self, session: _Session, error: SqlError) -> None:
+        if find_request(session):  # even a deadlock in GET_LOCK leaves the transaction as it is
+            return
         if isinstance(error, Deadlock | SerializationFailure):
             self.end(session)
         else:

@@ -17,12 +17,12 @@ from itertools import permutations
 from typing import Any, Final, NamedTuple
 
 from dscheck import Node
+from dscheck.services.sql_advisory import AdvisoryEngine, find_request
 from dscheck.services.sql_engine import (
     HAS_SNAPSHOT,
     WAITING,
     Blocked,
     Condition,
-    Engine,
     ForeignKey,
     Key,
     Lock,
@@ -121,6 +121,12 @@ class _Session(Session):
     def may_have_missed_write(self) -> bool:
         return any(table in self.read_tables for table, _ in self.missed)
 
+    @property
+    def awaited_key(self) -> Key | None:
+        if request := find_request(self):
+            return request.lock.key
+        return self.targets[0] if self.targets else None
+
     def queue(self, trigger: _Trigger) -> None:
         if trigger.is_deferred:
             self.deferred = add_once(self.deferred, trigger)
@@ -141,7 +147,7 @@ def _abstract(value: Any) -> Any:
     return _SMALL_NUMBERS.index(value) if value in _SMALL_NUMBERS else None
 
 
-class PostgresEngine(Engine):
+class PostgresEngine(AdvisoryEngine):
     session_class = _Session
     _inserted: frozenset[Key] = frozenset()
     """The new rows that were committed in this step."""
@@ -154,6 +160,8 @@ class PostgresEngine(Engine):
             raise TransactionAborted("an earlier statement of the transaction has failed")
         if session.snapshot is None and session.isolation in ("repeatable read", "serializable"):
             session.snapshot = {}
+        if statement.request:
+            return
         if statement.verb == "INSERT":
             unique = self.tables[statement.table].unique
             session.arbiter = ("id",) if "id" in dict(statement.values) or not unique else unique[0]
@@ -326,18 +334,19 @@ class PostgresEngine(Engine):
             raise Blocked(writers)
 
     def list_deadlocked(self) -> list[_Session]:
-        """The waiters for a row queue behind each other, so a cycle may pass through any of them."""
+        """The waiters for a lock queue behind each other, so a cycle may pass through any of them."""
         cycle = super().list_deadlocked()
-        rows = [session.targets[0] for session in cycle if session.targets]
-        waiters = self.list_sessions(WAITING)
-        return [one for one in waiters if one in cycle or (one.targets and one.targets[0] in rows)]
+        keys = [session.awaited_key for session in cycle if session.awaited_key]
+        return [one for one in self.list_sessions(WAITING) if one in cycle or one.awaited_key in keys]
 
     def finish(self, session: _Session, reply: Reply) -> None:
         super().finish(session, reply)
         session.targets, session.arbiter, session.triggers, session.is_in_trigger = (), (), (), False
 
     def fail(self, session: _Session, error: SqlError) -> None:
-        self.put_session(_Session(session.connection, session.isolation, is_aborted=True))
+        self.put_session(
+            _Session(session.connection, session.isolation, session.connection_locks, is_aborted=True)
+        )
         self.wake_waiters(session)
 
     def commit(self, session: _Session) -> None:

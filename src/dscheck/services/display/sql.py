@@ -18,7 +18,7 @@ from typing import Any, ClassVar, Final, Self
 from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
 from dscheck.services.display.sql_locks import describe_locks, describe_wait, format_key
-from dscheck.services.sql import Sql, Transaction
+from dscheck.services.sql import Sql, _Client
 from dscheck.services.sql_engine import Connection, Key, Row, Versions, format_connection, list_rows
 
 _TRANSACTIONS: Final = "transactions"
@@ -58,7 +58,7 @@ class SqlPresentation(Presentation):
         connection, statement = session.connection, session.statement
         if getattr(session, "is_aborted", False):
             yield "is in an aborted transaction"
-        elif not (statement and statement.is_autocommit):
+        elif session.isolation and not (statement and statement.is_autocommit):
             yield f"is in a transaction at {session.isolation}"
         if connection.client and connection.client.has_crashed:
             yield "has crashed, but its connection is still open"
@@ -119,8 +119,8 @@ def _name_client(db: Sql, connection: Connection) -> str:
         connections = (value for value in values if isinstance(value, Connection))
         if any(value is db for value in values) and connection in connections:  # a statement is running
             return True
-        transactions = (value for value in values if isinstance(value, Transaction) and value._db is db)
-        return any(one._connection == connection and one._state in ("idle", "busy") for one in transactions)
+        clients = (value for value in values if isinstance(value, _Client) and value._db is db)
+        return any(one._connection == connection and one._state in ("idle", "busy") for one in clients)
 
     node = connection.client.node if connection.client else None
     return find_process(db, node, has_handle) or format_connection(connection)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from dscheck.checker.notation.values import format_value
+from dscheck.services.sql_advisory import find_request, list_held_locks
 from dscheck.services.sql_engine import Connection, Engine, Key, Lock, Row, change_row, conflicts, get_key
 from dscheck.services.sql_innodb import InnoDbEngine
 from dscheck.services.sql_postgres import _WRITTEN as WRITTEN
@@ -18,13 +19,15 @@ _MODES: Final = {"UPDATE": "an exclusive lock", WRITTEN: "an exclusive lock", "S
 
 
 def format_key(key: Key) -> str:
+    if not key.names:
+        return f"the advisory key {format_value(key.values[0])}"
     columns = (f"{name}={format_value(value)}" for name, value in zip(key.names, key.values, strict=True))
     return f"{key.table}({', '.join(columns)})"
 
 
 def describe_locks(session: Any) -> Iterator[str]:
     """Yield sentences without their subject."""
-    yield from (f"holds {text}" for text in _group_locks(session.locks))
+    yield from (f"holds {text}" for text in _group_locks(list_held_locks(session)))
     possible = getattr(session, "possible_locks", frozenset()) - session.locks
     yield from (f"may hold {text}" for text in _group_locks(possible))
     gaps = session.list_gaps() if hasattr(session, "list_gaps") else ()
@@ -50,9 +53,17 @@ def _format_gap(gap: Any) -> str:
 def describe_wait(engine: Engine, session: Any, names: Mapping[Connection, str]) -> str:
     """Return a sentence without its subject, such as "waits for the lock on jobs(id=1), which w1 holds"."""
     explain = _explain_innodb_wait if isinstance(engine, InnoDbEngine) else _explain_postgres_wait
+    if find_request(session):
+        explain = _explain_advisory_wait
     holders = (other for other in engine.sessions if other.connection in session.waits_for)
     reasons = (explain(engine, session, holder, names[holder.connection]) for holder in holders)
     return f"waits for {', and for '.join(reasons)}"
+
+
+def _explain_advisory_wait(_engine: Engine, session: Any, holder: Any, name: str) -> str:
+    lock = session.statement.request.lock
+    verb = "holds" if conflicts(lock, list_held_locks(holder)) else "has requested first"
+    return f"the lock on {format_key(lock.key)}, which {name} {verb}"
 
 
 def _explain_innodb_wait(_engine: Engine, session: Any, holder: Any, name: str) -> str:
