@@ -98,7 +98,7 @@ def list_impossible(log_class: type[Log], histories: Sequence[History]) -> list[
                     yield from consumer.close()
                 case "expel":
                     require(self.log._timeouts_so_far == count("expel", so_far))
-                    require(self.log._get(consumer._id).status == "expelled")
+                    require(self.log._get_status(consumer._id) == "expelled")
                 case "crash":
                     require(caller().crashes == so_far.count(event))
 

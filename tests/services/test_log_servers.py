@@ -360,8 +360,8 @@ class AcceptsZombies(Log):
 
 class FencesBeforeTheRebalance(Log):
     def _commit(self, ticket, offsets):
-        if self._get(ticket.consumer).must_rejoin:
-            self._revoke_tickets(ticket.consumer)
+        if self._must_rejoin[ticket.consumer]:
+            self._valid_tickets[ticket.consumer] = ()
         super()._commit(ticket, offsets)
 
 
@@ -371,9 +371,10 @@ class NeverMovesBack(Log):
 
 
 class KeepsGenerations(Log):
-    def _revoke_tickets(self, consumer):
-        if consumer not in self._members or not self._is_active(consumer):
-            super()._revoke_tickets(consumer)
+    def _set_status(self, consumer, status):
+        tickets = self._valid_tickets[consumer] if status == "active" else ()
+        super()._set_status(consumer, status)
+        self._valid_tickets[consumer] = tickets
 
 
 @pytest.fixture(scope="module")

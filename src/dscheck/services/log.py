@@ -102,7 +102,7 @@ class Consumer:
             raise
         # An earlier fetch could return the same batch, so the fetch needs no step of its own.
         records = log._fetch(self._id, max_records, wait)
-        if log._get(self._id).auto_commit == "background":
+        if log._members[self._id].auto_commit == "background":
             yield  # the positions may be committed before the batch is processed
         return list(records)
 
@@ -129,14 +129,14 @@ class Consumer:
             pairs = tuple((partition, offsets[partition]) for partition in sorted(offsets))
         for partition, offset in pairs:
             log._check_offset(self._id, partition, offset)
-        if not pairs and log._get(self._id).status == "new":
+        if not pairs and log._get_status(self._id) == "new":
             return
         ticket = log._issue_ticket(self._id)
         try:
             yield from log._commit(ticket, pairs)
         except CommitFailed:
             log._free_ticket(ticket)
-            log._update(self._id, status="fenced")
+            log._fence(self._id)
             raise
         except CancelledError:
             log._free_ticket(ticket)
@@ -169,15 +169,9 @@ class Ticket:
         return repr(self.consumer.group)
 
 
-class Member(NamedTuple):
-    """The settings of a consumer, and its standing in its group."""
-
+class Settings(NamedTuple):
     auto_commit: bool | Literal["background"]
     auto_offset_reset: Literal["earliest", "latest"]
-    status: Literal["new", "active", "expelled", "fenced"] = "new"
-    """Only an active one is in the group. An expelled one is fenced once a commit has failed."""
-    must_rejoin: bool = False
-    """Whether another member has left, or was expelled."""
 
 
 class Log(Node):
@@ -223,14 +217,20 @@ class Log(Node):
     """By partition."""
     _committed: dict[tuple[str, int], int] = unordered(var({}))
     """The offsets, by group and partition."""
-    _members: dict[MemberId, Member] = unordered(var({}))
-    _polling: dict[MemberId, None] = unordered(var({}))
-    """The consumers that wait in `poll`."""
+    _members: dict[MemberId, Settings] = unordered(var({}))
+    """The consumers that have subscribed. The next six dicts have the same keys."""
+    _is_active: dict[MemberId, bool] = unordered(var({}))
+    """Whether the consumer is in its group."""
+    _expulsions: dict[MemberId, Literal["expelled", "fenced"] | None] = unordered(var({}))
+    """An expelled consumer is fenced once a commit has failed."""
+    _must_rejoin: dict[MemberId, bool] = unordered(var({}))
+    """Whether another member has left, or was expelled."""
+    _is_polling: dict[MemberId, bool] = unordered(var({}))
+    _valid_tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
     _positions: dict[MemberId, tuple[tuple[int, int | None], ...]] = unordered(var({}))
     """For each assigned partition, the next offset, or None until the consumer has looked it up."""
     _tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
     """All that are in use, also those of consumers that have left."""
-    _valid_tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
     _timeouts_so_far: int = var(0)
 
     def records(self, partition: int = 0) -> list[Record]:
@@ -287,8 +287,7 @@ class Log(Node):
         consumer = Consumer(self, group, caller(), 0)
         while consumer._id in self._members:
             consumer = replace(consumer, _number=consumer._number + 1)
-        self._members[consumer._id] = Member(auto_commit, auto_offset_reset)
-        self._positions[consumer._id] = ()
+        self._add(consumer._id, Settings(auto_commit, auto_offset_reset))
         return consumer
 
     # -- the steps of the log
@@ -303,22 +302,20 @@ class Log(Node):
             self._commit_automatically(consumer)
             if consumer.caller.has_crashed:
                 self._remove(consumer)
-            elif consumer in joining or self._is_active(consumer):
+            elif consumer in joining or self._is_active[consumer]:
                 members.append(consumer)
         owners = _pick(list(product(members, repeat=self.partitions)))
         for consumer in members:
-            self._update(consumer, status="active", must_rejoin=False)
-            self._revoke_tickets(consumer)
+            self._set_status(consumer, "active")
             self._assign(consumer, [partition for partition, owner in enumerate(owners) if owner == consumer])
 
     @action(fair=False)
     def expel(self) -> None:
         """Remove a consumer from its group, although it still runs."""
         require(self._timeouts_so_far < self.timeouts)
-        consumer = _pick([one for one in self._list_running() if self._is_active(one)])
+        consumer = _pick([one for one in self._list_running() if self._is_active[one]])
         self._timeouts_so_far += 1
-        self._update(consumer, status="expelled", must_rejoin=False)
-        self._revoke_tickets(consumer)
+        self._set_status(consumer, "expelled")
         self._note_loss(consumer.group)
         print(f"{consumer} seems dead or too slow, and is expelled from {consumer.group!r}")
 
@@ -342,10 +339,10 @@ class Log(Node):
         active: list[MemberId] = []
         subsets: list[tuple[MemberId, ...]] = [()]
         for consumer in self._list_running(group):
-            if consumer not in self._polling:
-                if self._is_active(consumer):
+            if not self._is_polling[consumer]:
+                if self._is_active[consumer]:
                     return []
-            elif self._is_active(consumer):
+            elif self._is_active[consumer]:
                 active.append(consumer)
             else:
                 subsets += [(*subset, consumer) for subset in subsets]
@@ -354,8 +351,8 @@ class Log(Node):
     def _has_lost_peer(self, consumer: MemberId) -> bool:
         """Return whether a member of the consumer's generation has left, crashed or been expelled."""
         peers = self._list_consumers(consumer.group)
-        has_crash = any(peer.caller.has_crashed and self._is_active(peer) for peer in peers)
-        return has_crash or self._get(consumer).must_rejoin
+        has_crash = any(peer.caller.has_crashed and self._is_active[peer] for peer in peers)
+        return has_crash or self._must_rejoin[consumer]
 
     def _assign(self, consumer: MemberId, partitions: list[int]) -> None:
         positions = tuple((partition, self._find_start(consumer, partition)) for partition in partitions)
@@ -364,21 +361,25 @@ class Log(Node):
 
     def _find_start(self, consumer: MemberId, partition: int) -> int | None:
         offset = self.committed(consumer.group, partition)
-        return 0 if offset is None and self._get(consumer).auto_offset_reset == "earliest" else offset
+        return 0 if offset is None and self._members[consumer].auto_offset_reset == "earliest" else offset
 
     def _may_reset_offset(self, consumer: MemberId) -> bool:
-        return self._get(consumer).auto_offset_reset == "latest" and consumer in self._polling
+        return self._members[consumer].auto_offset_reset == "latest" and self._is_polling[consumer]
 
     def _is_commit_due(self, consumer: MemberId) -> bool:
-        member = self._get(consumer)
-        if not member.auto_commit or member.status != "active":
+        auto_commit = self._members[consumer].auto_commit
+        if not auto_commit or not self._is_active[consumer]:
             return False
-        if member.auto_commit != "background" and consumer not in self._polling:
+        if auto_commit != "background" and not self._is_polling[consumer]:
             return False
         return any(self.committed(consumer.group, p) != at for p, at in self._get_known_positions(consumer))
 
     def _commit_automatically(self, consumer: MemberId) -> None:
-        if self._get(consumer).auto_commit and self._is_active(consumer) and not consumer.caller.has_crashed:
+        if (
+            self._members[consumer].auto_commit
+            and not consumer.caller.has_crashed
+            and self._is_active[consumer]
+        ):
             self._store_offsets(consumer.group, self._get_known_positions(consumer))
 
     # -- the requests of consumers
@@ -386,7 +387,7 @@ class Log(Node):
     def _fetch(self, consumer: MemberId, max_records: int | None, wait: bool) -> tuple[Record, ...]:
         """Choose a batch: some next records of some partitions, one partition after the other."""
         require(consumer in self._members)
-        starts = self._get_known_positions(consumer) if self._get(consumer).status != "fenced" else ()
+        starts = self._get_known_positions(consumer) if self._expulsions[consumer] != "fenced" else ()
         unread = [tuple(self.records(partition)[offset:]) for partition, offset in starts]
         batches: list[tuple[Record, ...]] = [] if wait else [()]
         for counts in product(*[range(len(records) + 1) for records in unread]):
@@ -401,24 +402,22 @@ class Log(Node):
 
     def _issue_ticket(self, consumer: MemberId) -> Ticket:
         """A commit shares the ticket of a cancelled one that may still arrive, if both are valid."""
-        is_active, ticket = self._is_active(consumer), Ticket(consumer, 0)
+        is_active, ticket = self._get_status(consumer) == "active", Ticket(consumer, 0)
         used = self._tickets.get(consumer, ())
-        valid = self._valid_tickets.get(consumer, ()) if is_active else ()
+        valid = self._valid_tickets[consumer] if is_active else ()
         while ticket in used or (ticket not in valid and is_in_cancelled_request(self, ticket)):
             ticket = Ticket(consumer, ticket.number + 1)
         self._tickets[consumer] = (*used, ticket)
-        _discard(self._valid_tickets, ticket)
-        if is_active:
-            self._valid_tickets[consumer] = (*self._valid_tickets.get(consumer, ()), ticket)
+        others = _drop(self._valid_tickets[consumer], ticket)
+        self._valid_tickets[consumer] = (*others, ticket) if is_active else others
         return ticket
 
     def _free_ticket(self, ticket: Ticket) -> None:
-        _discard(self._tickets, ticket)
+        consumer = ticket.consumer
+        if others := _drop(self._tickets.pop(consumer, ()), ticket):
+            self._tickets[consumer] = others
         if self._is_valid(ticket) and not is_in_cancelled_request(self, ticket):
-            _discard(self._valid_tickets, ticket)
-
-    def _revoke_tickets(self, consumer: MemberId) -> None:
-        self._valid_tickets.pop(consumer, None)
+            self._valid_tickets[consumer] = _drop(self._valid_tickets[consumer], ticket)
 
     def _is_valid(self, ticket: Ticket) -> bool:
         return ticket in self._valid_tickets.get(ticket.consumer, ())
@@ -435,7 +434,7 @@ class Log(Node):
             self._committed[group, partition] = offset
 
     def _leave(self, consumer: MemberId) -> None:
-        was_active = self._is_active(consumer)
+        was_active = self._get_status(consumer) == "active"
         self._commit_automatically(consumer)
         self._remove(consumer)
         if was_active:
@@ -443,8 +442,8 @@ class Log(Node):
 
     def _note_loss(self, group: str) -> None:
         for consumer in self._list_consumers(group):
-            if self._is_active(consumer):
-                self._update(consumer, must_rejoin=True)
+            if self._is_active[consumer]:
+                self._must_rejoin[consumer] = True
 
     # -- the entries of consumers
 
@@ -464,27 +463,35 @@ class Log(Node):
                 f"the consumer {consumer} has closed or crashed; call {self}.subscribe(...) again"
             )
 
-    def _get(self, consumer: MemberId) -> Member:
-        self._check_consumer(consumer)
-        return self._members[consumer]
-
-    def _is_active(self, consumer: MemberId) -> bool:
-        return self._get(consumer).status == "active"
-
-    def _update(self, consumer: MemberId, **changes: Any) -> None:
-        self._members[consumer] = self._get(consumer)._replace(**changes)
+    def _add(self, consumer: MemberId, settings: Settings) -> None:
+        self._members[consumer] = settings
+        self._is_polling[consumer] = False
+        self._positions[consumer] = ()
+        self._set_status(consumer, "new")
 
     def _remove(self, consumer: MemberId) -> None:
-        del self._members[consumer], self._positions[consumer]
-        self._polling.pop(consumer, None)
-        self._revoke_tickets(consumer)
+        del self._members[consumer], self._is_polling[consumer], self._positions[consumer]
+        del self._is_active[consumer], self._expulsions[consumer]
+        del self._must_rejoin[consumer], self._valid_tickets[consumer]
+
+    def _get_status(self, consumer: MemberId) -> Literal["new", "active", "expelled", "fenced"]:
+        self._check_consumer(consumer)
+        return "active" if self._is_active[consumer] else self._expulsions[consumer] or "new"
+
+    def _set_status(self, consumer: MemberId, status: Literal["new", "active", "expelled"]) -> None:
+        """End the consumer's generation. This reads nothing, which keeps a rebalance's footprints few."""
+        self._is_active[consumer] = status == "active"
+        self._expulsions[consumer] = "expelled" if status == "expelled" else None
+        self._must_rejoin[consumer] = False
+        self._valid_tickets[consumer] = ()
+
+    def _fence(self, consumer: MemberId) -> None:
+        self._check_consumer(consumer)
+        self._is_active[consumer], self._expulsions[consumer] = False, "fenced"
 
     def _set_polling(self, consumer: MemberId, is_polling: bool) -> None:
         self._check_consumer(consumer)
-        if is_polling:
-            self._polling[consumer] = None
-        else:
-            self._polling.pop(consumer, None)
+        self._is_polling[consumer] = is_polling
 
     def _get_positions(self, consumer: MemberId) -> tuple[tuple[int, int | None], ...]:
         self._check_consumer(consumer)
@@ -552,11 +559,8 @@ class Log(Node):
         """A group may have static members, rebalance listeners and incremental rebalancing."""
 
 
-def _discard(tickets: dict[MemberId, tuple[Ticket, ...]], ticket: Ticket) -> None:
-    """A consumer without tickets has no entry, so that equal states are one."""
-    others = tuple(other for other in tickets.pop(ticket.consumer, ()) if other != ticket)
-    if others:
-        tickets[ticket.consumer] = others
+def _drop(tickets: tuple[Ticket, ...], ticket: Ticket) -> tuple[Ticket, ...]:
+    return tuple(other for other in tickets if other != ticket)
 
 
 def _pick(options: list[T]) -> T:

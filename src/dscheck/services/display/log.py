@@ -62,7 +62,7 @@ def _describe_consumer(log: Log, consumer: MemberId) -> str:
         )
 
     name = find_process(log, consumer.caller.node, has_handle)
-    status = "has crashed" if consumer.caller.has_crashed else _STATUSES.get(log._get(consumer).status)
+    status = "has crashed" if consumer.caller.has_crashed else _STATUSES.get(log._get_status(consumer))
     assigned = ", ".join(
         f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"
         for partition, offset in log._get_positions(consumer)
