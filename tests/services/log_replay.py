@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from dscheck import Model, Node, bound, budget, caller, choose, explore, process, require, var
 from dscheck.services.log import CommitFailed, Log
 
 PARTITIONS = 2
+CALLBACKS = ("on_assign", "on_revoke", "on_lost")
 
 
 class Event(NamedTuple):
     client: int
     call: str
-    """One of the cases in `Replay.perform`. A "poll" lasts until the client's next "polled"."""
+    """One of the cases in `Replay.perform`. A "poll" lasts until the client's next "polled".
+
+    The events from a callback, such as "on_assign", up to the client's next "return" are in it.
+    """
     argument: Any = None
     result: Any = None
 
@@ -63,11 +68,26 @@ def list_impossible(log_class: type[Log], histories: Sequence[History]) -> list[
                 event = self.get_event(c)
                 if event.call == "subscribe":
                     consumer = self.log.subscribe("g", **dict(event.argument))
+                elif event.call == "listen":
+                    callbacks = {name: partial(self.call_back, c, name) for name in CALLBACKS}
+                    consumer = self.log.subscribe("g", **dict(event.argument), **callbacks)
                 elif event.call == "delay commit":
                     late = self.log._issue_ticket(consumer._id), event.argument
                 else:
                     yield from self.perform(c, event, consumer, late)
                 self.turn += 1
+
+        def call_back(self, c: Client, name: str, consumer: Any, partitions: list[int]):
+            yield
+            require(self.get_event(c)[1:3] == (name, tuple(partitions)))
+            while True:
+                self.turn += 1
+                yield
+                event = self.get_event(c)
+                if event.call == "return":
+                    self.turn += 1
+                    return
+                yield from self.perform(c, event, consumer, None)
 
         def perform(self, c: Client, event: Event, consumer: Any, late: Any):
             so_far = histories[self.number][: self.turn + 1]
@@ -96,11 +116,17 @@ def list_impossible(log_class: type[Log], histories: Sequence[History]) -> list[
                     consumer.seek(*event.argument)
                 case "close":
                     yield from consumer.close()
+                case "begin close":
+                    self.turn += 1
+                    yield from consumer.close()
+                    require(self.get_event(c).call == "closed")
                 case "expel":
                     require(self.log._timeouts_so_far == count("expel", so_far))
                     require(self.log._get_status(consumer._id) == "expelled")
                 case "crash":
                     require(caller().crashes == so_far.count(event))
+                case _:
+                    require(False)  # a callback that the model does not make here
 
     graph = explore(Replay(), audit="none").to_networkx(limit=500_000)
     reached = {(int(state["number"]), int(state["turn"])) for _, state in graph.nodes(data="variables")}

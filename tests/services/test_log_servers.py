@@ -10,9 +10,12 @@ import os
 import socket
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import partial
 from operator import attrgetter
 from random import Random
+from threading import RLock
 
 import pytest
 
@@ -292,20 +295,23 @@ def test_the_model_allows_what_the_broker_does(broker):
     check(histories)
 
 
+def create_consumer(topic, *names, **options):
+    defaults = {
+        "group_id": topic.name,
+        "bootstrap_servers": f"{topic.broker.network.hosts[0].address}:{topic.broker.ports[0]}",
+        "auto_offset_reset": "earliest",
+        "auto_commit_interval_ms": NEVER_MS,
+        "session_timeout_ms": NEVER_MS // 3,
+        "fetch_max_wait_ms": 10,
+    }
+    return topic.broker.module.KafkaConsumer(*names, **defaults | options)
+
+
 def consume_randomly(topic, client, random):
     """Run one of kafka-python's consumers, until it closes."""
     kafka, reset = topic.broker.module, random.choice(["earliest", "earliest", "latest"])
     auto_commit = random.random() < 0.5
-    consumer = kafka.KafkaConsumer(
-        topic.name,
-        group_id=topic.name,
-        bootstrap_servers=f"{topic.broker.network.hosts[0].address}:{topic.broker.ports[0]}",
-        auto_offset_reset=reset,
-        enable_auto_commit=auto_commit,
-        auto_commit_interval_ms=NEVER_MS,
-        session_timeout_ms=NEVER_MS // 3,
-        fetch_max_wait_ms=10,
-    )
+    consumer = create_consumer(topic, topic.name, auto_offset_reset=reset, enable_auto_commit=auto_commit)
     topic.note(client, "subscribe", (("auto_offset_reset", reset), ("auto_commit", auto_commit)))
 
     def poll(timeout_ms=100):
@@ -351,6 +357,179 @@ def test_the_model_allows_what_a_real_consumer_does(broker):
                 consume_randomly(topic, client, random)
             histories.append(tuple(topic.events))
     check(histories)
+
+
+class Listening:
+    """One of kafka-python's consumers, and its listener. Polls in a row without records count as one."""
+
+    def __init__(self, group, client):
+        self.group, self.client, self.kafka = group, client, group.broker.module
+        self.random = Random(group.random.random())
+        self.is_assigned = False
+        auto_commit = self.random.random() < 0.5
+        self.consumer = create_consumer(group, enable_auto_commit=auto_commit, heartbeat_interval_ms=50)
+        # If a poll's time ends during a join, the client may skip a commit or join twice. `Log` does not.
+        join = self.consumer._coordinator.ensure_active_group
+        self.consumer._coordinator.ensure_active_group = lambda timeout_ms: join(60_000)
+        callbacks = {
+            "on_partitions_assigned": partial(self.call_back, "on_assign"),
+            "on_partitions_revoked": partial(self.call_back, "on_revoke"),
+            "on_partitions_lost": partial(self.call_back, "on_lost"),
+        }
+        listener = type("Listener", (self.kafka.AsyncConsumerRebalanceListener,), callbacks)()
+        self.consumer.subscribe([group.name], listener=listener)
+        wait_for(lambda: self.consumer.partitions_for_topic(group.name))
+        self.note("listen", (("auto_commit", auto_commit),))
+
+    def note(self, *event):
+        with self.group.lock:
+            self.group.note(self.client, *event)
+
+    async def call_back(self, name, topic_partitions):
+        partitions = tuple(sorted(one.partition for one in topic_partitions))
+        self.is_assigned = False
+        if partitions or name == "on_assign":  # the Java client makes only these calls
+            with self.group.lock:
+                self.note(name, partitions)
+                self.note("committed", None, self.group.list_committed())
+                if partitions:
+                    await self.act_in_callback(name, self.random.choice(partitions))
+                self.note("return")
+        self.is_assigned = name == "on_assign"
+
+    async def act_in_callback(self, name, partition):
+        offset = self.random.randint(0, self.group.find_end(partition))
+        if name == "on_assign" and self.random.random() < 0.5:
+            self.consumer.seek(self.kafka.TopicPartition(self.group.name, partition), offset)
+            self.note("seek", (partition, offset))
+        elif self.random.random() < 0.7:
+            if name == "on_revoke" and self.random.random() < 0.2:
+                self.expel()
+            await self.commit_in_loop(partition, offset)
+
+    def commit(self, partition, offset):
+        self.consumer._coordinator._net.run(self.commit_in_loop, partition, offset)
+
+    async def commit_in_loop(self, partition, offset):
+        """A callback runs in the client's event loop, where the public `commit` cannot wait."""
+        offsets = {
+            self.kafka.TopicPartition(self.group.name, partition): self.kafka.OffsetAndMetadata(offset)
+        }
+        try:
+            await self.consumer._coordinator._commit_offsets_sync_async(offsets)
+        except self.kafka.errors.CommitFailedError:
+            self.note("commit", ((partition, offset),), False)
+        else:
+            self.note("commit", ((partition, offset),), True)
+
+    def expel(self):
+        member = self.consumer.group_metadata().member_id
+        if member in self.group.list_members():
+            self.group.admin.call("consumer.LeaveGroupRequest", 2, group_id=self.group.name, member_id=member)
+            self.note("expel")
+
+    def poll_until(self, is_done):
+        def poll():
+            was_done = is_done()
+            batches = self.consumer.poll(timeout_ms=100).values()
+            batch = tuple((one.value.decode(), one.partition, one.offset) for part in batches for one in part)
+            if batch or was_done:
+                self.note(
+                    "polled", None, (tuple(sorted(p.partition for p in self.consumer.assignment())), batch)
+                )
+            if batch and not was_done:
+                self.note("poll")
+            return was_done
+
+        self.note("poll")
+        wait_for(poll)
+        for partition in self.consumer.assignment():
+            self.consumer.position(partition)  # waits for the lookup of the offset
+
+    def close(self):
+        self.note("begin close")
+        self.consumer.close()
+        self.note("closed")
+
+
+class ListeningGroup(Topic):
+    """Its consumers poll in threads of their own while it rebalances, and otherwise take turns."""
+
+    def __init__(self, broker, name, random):
+        super().__init__(broker, name)
+        self.random, self.consumers, self.lock = random, {}, RLock()
+
+    def rebalance(self):
+        def is_stable():
+            with self.lock:
+                [group] = self.admin.call("admin.DescribeGroupsRequest", 2, groups=[self.name]).groups
+                is_complete = group.group_state == "Stable" and len(group.members) == len(self.consumers)
+                return is_complete and all(one.is_assigned for one in self.consumers.values())
+
+        for consumer in self.consumers.values():
+            consumer.is_assigned = False
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(lambda one: one.poll_until(is_stable), self.consumers.values()))
+
+    def change_members(self, client):
+        if client not in self.consumers:
+            self.consumers[client] = Listening(self, client)
+        elif self.random.random() < 0.6:
+            self.consumers[client].expel()
+            if self.random.random() < 0.5:
+                self.consumers[client].commit(0, 0)
+        else:
+            self.consumers.pop(client).close()
+        self.rebalance()
+
+    def close(self):
+        while self.consumers:
+            self.consumers.popitem()[1].consumer.close()
+        super().close()
+
+
+@pytest.fixture(scope="module")
+def listener_histories(broker):
+    histories = []
+    for number in range(PROGRAMS // 2):
+        with closing(ListeningGroup(broker, f"listener-{number}", Random(f"{SEED} {number}"))) as group:
+            for partition in (0, 1, 0):
+                group.append(0, partition)
+            group.change_members(0)
+            for partition in range(PARTITIONS):  # or an automatic commit would depend on an unfinished lookup
+                group.consumers[0].commit(partition, 0)
+            for client in (1, *group.random.choices(range(2), k=3)):
+                group.change_members(client)
+            histories.append(tuple(group.events))
+    return histories
+
+
+def test_the_model_allows_what_a_real_listener_sees(listener_histories):
+    check(listener_histories)
+
+
+class FencesBeforeOnRevoke(Log):
+    def _begin_callback(self, consumer, event):
+        super()._begin_callback(consumer, event)
+        if "on_revoke" in event:
+            self._fence(consumer)
+
+
+class NeverLoses(Log):
+    def _list_departures(self, consumer):
+        return ["to call on_revoke"]
+
+
+class LooksUpBeforeOnAssign(Log):
+    def _begin_callback(self, consumer, event):
+        if "on_assign" in event:
+            self._end_callback(consumer, event)
+        super()._begin_callback(consumer, event)
+
+
+@pytest.mark.parametrize("wrong", [FencesBeforeOnRevoke, NeverLoses, LooksUpBeforeOnAssign])
+def test_a_real_listener_refutes_a_wrong_model(listener_histories, wrong):
+    assert any(list_impossible(wrong, [history]) for history in listener_histories)
 
 
 class AcceptsZombies(Log):

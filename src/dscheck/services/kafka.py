@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
-from dscheck.services.log import Consumer, Log
+from dscheck import Usage
+from dscheck.services.log import Callback, Consumer, Log
 
 
 class Kafka(Log):
@@ -18,6 +19,19 @@ class Kafka(Log):
         *,
         auto_commit: bool | Literal["background"] = True,
         auto_offset_reset: Literal["earliest", "latest"] = "latest",
+        on_assign: Callback | None = None,
+        on_revoke: Callback | None = None,
+        on_lost: Callback | None = None,
     ) -> Consumer:
         """Like `Log.subscribe`, but by default the consumer commits during `poll`, and starts at the end."""
-        return super().subscribe(group, auto_commit=auto_commit, auto_offset_reset=auto_offset_reset)
+        return super().subscribe(
+            group,
+            auto_commit=auto_commit,
+            auto_offset_reset=auto_offset_reset,
+            on_assign=on_assign,
+            on_revoke=on_revoke,
+            on_lost=on_lost,
+        )
+
+    def _loses_no_automatic_commits(self, usage: Usage) -> bool:
+        return usage.can_happen("lose") and usage.mentions("subscribe")

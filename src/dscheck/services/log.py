@@ -8,15 +8,19 @@ in flight has a *ticket*, which is revoked when its generation ends.
 
 What changes at different times is in different dicts, each keyed by the consumer. So a consumer's step reads
 only its own entries, and a step of the log only the kinds that it needs.
+
+A consumer with a rebalance listener goes through *stages*, and its group waits until it is "joining":
+
+    "joining"  --rebalance-->  "assigned"  --on_assign-->  "reading"  --on_revoke or on_lost-->  "joining"
 """
 
 from __future__ import annotations
 
 from asyncio import CancelledError
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from itertools import permutations, product
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Any, Final, Literal, NamedTuple, TypeVar
 
 from dscheck import (
     Caller,
@@ -39,6 +43,13 @@ from dscheck.checker.notation.variables import unordered
 T = TypeVar("T")
 Offsets = tuple[tuple[int, int], ...]
 """Pairs of a partition and an offset."""
+Callback = Callable[["Consumer", list[int]], Any]
+Stage = Literal["joining", "assigned", "reading", "in callback"]
+
+_FETCH: Final = "to fetch"
+_ASSIGN: Final = "to call on_assign"
+_REVOKE: Final = "to call on_revoke"
+_LOSE: Final = "to call on_lost"
 
 
 class CommitFailed(Exception):  # noqa: N818 - the name in Kafka
@@ -72,6 +83,13 @@ class MemberId:
 
 
 @dataclass(frozen=True)
+class Listener:
+    on_assign: Callback | None
+    on_revoke: Callback | None
+    on_lost: Callback | None
+
+
+@dataclass(frozen=True)
 class Consumer:
     """A consumer of a group, from `Log.subscribe`."""
 
@@ -79,6 +97,7 @@ class Consumer:
     group: str
     _caller: Caller
     _number: int
+    _listener: Listener | None = None
 
     @property
     def assignment(self) -> list[int]:
@@ -94,12 +113,19 @@ class Consumer:
         if max_records is not None and max_records < 1:
             raise ModelError(f"poll: max_records is {max_records}; pass at least 1, or None for no limit")
         log = self._log
-        log._set_polling(self._id, True)
-        try:
-            yield
-        except CancelledError:
-            log._set_polling(self._id, False)
-            raise
+        self._refuse_in_callback("poll")
+        while True:
+            log._set_polling(self._id, True)
+            try:
+                yield
+            except CancelledError:
+                log._set_polling(self._id, False)
+                raise
+            require(self._id in log._members)
+            event = _FETCH if self._listener is None else _pick(log._list_events(self._id))
+            if event == _FETCH:
+                break
+            yield from self._handle(event)
         # An earlier fetch could return the same batch, so the fetch needs no step of its own.
         records = log._fetch(self._id, max_records, wait)
         if log._members[self._id].auto_commit == "background":
@@ -145,12 +171,39 @@ class Consumer:
 
     @must_await
     def close(self) -> Steps[None]:
-        """Leave the group. With `auto_commit`, commit the positions first."""
+        """Leave the group. With `auto_commit`, commit the positions first. Then call `on_revoke`."""
+        self._refuse_in_callback("close")
         yield
         require(self._log.up)
-        self._log._leave(self._id)
-        print(f"{self} leaves the group")
+        try:
+            if self._listener is not None and self._log._get_stage(self._id) == "reading":
+                yield from self._handle(_pick(self._log._list_departures(self._id)))
+        finally:
+            self._log._leave(self._id)
+            print(f"{self} leaves the group")
         yield
+
+    def _handle(self, event: str) -> Steps[None]:
+        """Run a callback. The consumer reaches its next stage even if that raises."""
+        assert self._listener is not None
+        if event == _ASSIGN:
+            callback = self._listener.on_assign
+        elif event == _REVOKE:
+            callback = self._listener.on_revoke
+        else:
+            callback = self._listener.on_lost or self._listener.on_revoke
+        self._log._begin_callback(self._id, event)
+        try:
+            if callback is not None and (self.assignment or event == _ASSIGN):
+                steps = callback(self, self.assignment)
+                if steps is not None:
+                    yield from steps
+        finally:
+            self._log._end_callback(self._id, event)
+
+    def _refuse_in_callback(self, method: str) -> None:
+        if self._listener is not None and self._log._get_stage(self._id) == "in callback":
+            raise ModelError(f"{method}: {self} is in a callback of its listener; call it after that returns")
 
     @property
     def _id(self) -> MemberId:
@@ -203,6 +256,9 @@ class Log(Node):
 
     The group never has to expel a consumer, so one that stops polling must call `close`.
 
+    **Rebalance listeners.** The callbacks of `subscribe` run inside `poll` and `close`, and the group waits
+    for `on_revoke`. So a commit there succeeds, unless the consumer is expelled first.
+
     Attributes:
         partitions: Their number, by default 1. Set it before the first `append`.
         timeouts: How often a consumer that has not crashed may be expelled in one run; by default once.
@@ -218,7 +274,7 @@ class Log(Node):
     _committed: dict[tuple[str, int], int] = unordered(var({}))
     """The offsets, by group and partition."""
     _members: dict[MemberId, Settings] = unordered(var({}))
-    """The consumers that have subscribed. The next six dicts have the same keys."""
+    """The consumers that have subscribed. The next seven dicts have the same keys."""
     _is_active: dict[MemberId, bool] = unordered(var({}))
     """Whether the consumer is in its group."""
     _expulsions: dict[MemberId, Literal["expelled", "fenced"] | None] = unordered(var({}))
@@ -226,6 +282,8 @@ class Log(Node):
     _must_rejoin: dict[MemberId, bool] = unordered(var({}))
     """Whether another member has left, or was expelled."""
     _is_polling: dict[MemberId, bool] = unordered(var({}))
+    _stages: dict[MemberId, Stage | None] = unordered(var({}))
+    """None for a consumer without a listener."""
     _valid_tickets: dict[MemberId, tuple[Ticket, ...]] = unordered(var({}))
     _positions: dict[MemberId, tuple[tuple[int, int | None], ...]] = unordered(var({}))
     """For each assigned partition, the next offset, or None until the consumer has looked it up."""
@@ -269,6 +327,9 @@ class Log(Node):
         *,
         auto_commit: bool | Literal["background"] = False,
         auto_offset_reset: Literal["earliest", "latest"] = "earliest",
+        on_assign: Callback | None = None,
+        on_revoke: Callback | None = None,
+        on_lost: Callback | None = None,
     ) -> Consumer:
         """Return a new consumer for the calling process. It needs no `await`.
 
@@ -277,6 +338,11 @@ class Log(Node):
             auto_commit: With True, it may commit its positions during `poll`, as the Java client does by
                 default. With "background", it may do so at any time, as librdkafka does by default.
             auto_offset_reset: Where it starts without a committed offset. Kafka's default is "latest".
+            on_assign: Called after each rebalance, with the consumer and the list of its partitions. It may
+                `seek`. A callback is an `async def`, a generator, or a function that returns None.
+            on_revoke: Called before the consumer gives up its partitions, if it has any. It may `commit`.
+            on_lost: Called instead of `on_revoke`, which is its default, if the consumer has noticed that
+                it is expelled. Other consumers may already own the partitions.
         """
         if auto_commit not in (False, True, "background"):
             raise ModelError(f'subscribe: auto_commit is {auto_commit!r}; write False, True or "background"')
@@ -284,10 +350,17 @@ class Log(Node):
             raise ModelError(
                 f'subscribe: auto_offset_reset is {auto_offset_reset!r}; write "earliest" or "latest"'
             )
-        consumer = Consumer(self, group, caller(), 0)
+        callbacks = [one for one in (on_assign, on_revoke, on_lost) if one is not None]
+        for callback in callbacks:
+            if not callable(callback):
+                raise ModelError(
+                    f"subscribe: the callback {callback!r} is no function; pass one of (consumer, partitions)"
+                )
+        listener = Listener(on_assign, on_revoke, on_lost) if callbacks else None
+        consumer = Consumer(self, group, caller(), 0, listener)
         while consumer._id in self._members:
             consumer = replace(consumer, _number=consumer._number + 1)
-        self._add(consumer._id, Settings(auto_commit, auto_offset_reset))
+        self._add(consumer._id, Settings(auto_commit, auto_offset_reset), "joining" if callbacks else None)
         return consumer
 
     # -- the steps of the log
@@ -339,14 +412,21 @@ class Log(Node):
         active: list[MemberId] = []
         subsets: list[tuple[MemberId, ...]] = [()]
         for consumer in self._list_running(group):
-            if not self._is_polling[consumer]:
+            if not self._can_join(consumer):
                 if self._is_active[consumer]:
                     return []
             elif self._is_active[consumer]:
                 active.append(consumer)
             else:
                 subsets += [(*subset, consumer) for subset in subsets]
-        return subsets if any(self._has_lost_peer(consumer) for consumer in active) else subsets[1:]
+        if any(self._has_lost_peer(consumer) for consumer in active):
+            return subsets
+        if len(subsets) == 1 and any(self._stages[consumer] == "joining" for consumer in active):
+            return subsets  # a member has given up its partitions for a consumer that no longer waits
+        return subsets[1:]
+
+    def _can_join(self, consumer: MemberId) -> bool:
+        return self._is_polling[consumer] and self._stages[consumer] in (None, "joining")
 
     def _has_lost_peer(self, consumer: MemberId) -> bool:
         """Return whether a member of the consumer's generation has left, crashed or been expelled."""
@@ -355,6 +435,11 @@ class Log(Node):
         return has_crash or self._must_rejoin[consumer]
 
     def _assign(self, consumer: MemberId, partitions: list[int]) -> None:
+        if self._stages[consumer] is not None:
+            self._stages[consumer] = "assigned"
+            self._positions[consumer] = tuple((partition, None) for partition in partitions)
+            print(f"{consumer} of {consumer.group!r} gets the partitions {partitions}")
+            return
         positions = tuple((partition, self._find_start(consumer, partition)) for partition in partitions)
         self._positions[consumer] = positions
         print(f"{consumer} of {consumer.group!r} gets the partitions and offsets {dict(positions)}")
@@ -364,7 +449,8 @@ class Log(Node):
         return 0 if offset is None and self._members[consumer].auto_offset_reset == "earliest" else offset
 
     def _may_reset_offset(self, consumer: MemberId) -> bool:
-        return self._members[consumer].auto_offset_reset == "latest" and self._is_polling[consumer]
+        starts_at_end = self._members[consumer].auto_offset_reset == "latest"
+        return starts_at_end and self._is_polling[consumer] and self._stages[consumer] != "assigned"
 
     def _is_commit_due(self, consumer: MemberId) -> bool:
         auto_commit = self._members[consumer].auto_commit
@@ -382,11 +468,58 @@ class Log(Node):
         ):
             self._store_offsets(consumer.group, self._get_known_positions(consumer))
 
+    # -- rebalance listeners
+
+    def _list_events(self, consumer: MemberId) -> list[str]:
+        """Return what a consumer with a listener may do next in `poll`."""
+        stage, status = self._stages[consumer], self._get_status(consumer)
+        if stage == "assigned":
+            return [_ASSIGN]
+        if stage == "joining" or not self.up or (status == "active" and not self._is_rebalancing(consumer)):
+            return [_FETCH]
+        departures = self._list_departures(consumer)
+        return departures if status == "fenced" else [_FETCH, *departures]
+
+    def _list_departures(self, consumer: MemberId) -> list[str]:
+        """An expelled consumer may have seen only the start of a rebalance."""
+        status = self._get_status(consumer)
+        if status == "expelled":
+            return [_REVOKE, _LOSE]
+        return [_REVOKE] if status == "active" else [_LOSE]
+
+    def _is_rebalancing(self, consumer: MemberId) -> bool:
+        """Return whether a heartbeat of this member may report that its group rebalances."""
+        return self._has_lost_peer(consumer) or any(
+            self._stages[peer] == "joining" if self._is_active[peer] else self._can_join(peer)
+            for peer in self._list_running(consumer.group)
+        )
+
+    def _begin_callback(self, consumer: MemberId, event: str) -> None:
+        self._is_polling[consumer] = False
+        self._stages[consumer] = "in callback"
+        partitions = [partition for partition, _ in self._positions[consumer]]
+        if event == _ASSIGN:
+            print(f"{consumer} is assigned the partitions {partitions}")
+        elif event == _REVOKE:
+            self._commit_automatically(consumer)
+            print(f"{consumer} begins to give up the partitions {partitions}")
+        else:
+            print(f"{consumer} has lost the partitions {partitions}")
+
+    def _end_callback(self, consumer: MemberId, event: str) -> None:
+        """A consumer looks up only the offsets that `on_assign` has not set."""
+        if event == _ASSIGN:
+            unknown = [partition for partition, at in self._positions[consumer] if at is None]
+            self._move(consumer, {partition: self._find_start(consumer, partition) for partition in unknown})
+            self._stages[consumer] = "reading"
+        else:
+            self._positions[consumer] = ()
+            self._stages[consumer] = "joining"
+
     # -- the requests of consumers
 
     def _fetch(self, consumer: MemberId, max_records: int | None, wait: bool) -> tuple[Record, ...]:
         """Choose a batch: some next records of some partitions, one partition after the other."""
-        require(consumer in self._members)
         starts = self._get_known_positions(consumer) if self._expulsions[consumer] != "fenced" else ()
         unread = [tuple(self.records(partition)[offset:]) for partition, offset in starts]
         batches: list[tuple[Record, ...]] = [] if wait else [()]
@@ -463,20 +596,25 @@ class Log(Node):
                 f"the consumer {consumer} has closed or crashed; call {self}.subscribe(...) again"
             )
 
-    def _add(self, consumer: MemberId, settings: Settings) -> None:
+    def _add(self, consumer: MemberId, settings: Settings, stage: Stage | None) -> None:
         self._members[consumer] = settings
+        self._stages[consumer] = stage
         self._is_polling[consumer] = False
         self._positions[consumer] = ()
         self._set_status(consumer, "new")
 
     def _remove(self, consumer: MemberId) -> None:
         del self._members[consumer], self._is_polling[consumer], self._positions[consumer]
-        del self._is_active[consumer], self._expulsions[consumer]
+        del self._is_active[consumer], self._expulsions[consumer], self._stages[consumer]
         del self._must_rejoin[consumer], self._valid_tickets[consumer]
 
     def _get_status(self, consumer: MemberId) -> Literal["new", "active", "expelled", "fenced"]:
         self._check_consumer(consumer)
         return "active" if self._is_active[consumer] else self._expulsions[consumer] or "new"
+
+    def _get_stage(self, consumer: MemberId) -> Stage | None:
+        self._check_consumer(consumer)
+        return self._stages[consumer]
 
     def _set_status(self, consumer: MemberId, status: Literal["new", "active", "expelled"]) -> None:
         """End the consumer's generation. This reads nothing, which keeps a rebalance's footprints few."""
@@ -554,9 +692,32 @@ class Log(Node):
     def _has_no_transactions(self) -> None:
         """Producers may use transactions."""
 
+    @simplification("a rebalance of {self} revokes all partitions, unlike a cooperative one")
+    def _rebalances_eagerly(self, usage: Usage) -> bool:
+        """An incremental rebalance revokes only the partitions that move."""
+        return usage.mentions("on_assign", "on_revoke", "on_lost")
+
     @simplification()
-    def _rebalances_eagerly(self) -> None:
-        """A group may have static members, rebalance listeners and incremental rebalancing."""
+    def _has_no_static_members(self) -> None:
+        """A group may have static members."""
+
+    @simplification("a group of {self} rebalances only when a consumer joins or leaves")
+    def _rebalances_for_members(self, usage: Usage) -> bool:
+        """A group may rebalance with the same members, as when a client repeats its join."""
+        return usage.mentions("on_assign", "on_revoke", "on_lost")
+
+    @simplification("no automatic commit to {self} is lost")
+    def _loses_no_automatic_commits(self, usage: Usage) -> bool:
+        """The automatic commit before a rebalance or `close` may time out."""
+        return usage.can_happen("lose") and usage.mentions("auto_commit")
+
+    @simplification()
+    def _rebalances_during_polls(self) -> None:
+        """A rebalance may go on between two polls of a consumer that joins, or restart before `on_assign`."""
+
+    @simplification()
+    def _follows_the_java_client(self) -> None:
+        """kafka-python calls `on_revoke` even without partitions, and keeps `assignment` while it joins."""
 
 
 def _drop(tickets: tuple[Ticket, ...], ticket: Ticket) -> tuple[Ticket, ...]:

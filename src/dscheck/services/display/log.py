@@ -7,13 +7,18 @@ from typing import Any, ClassVar, Final, Self
 
 from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
-from dscheck.services.log import Consumer, Log, MemberId, Record
+from dscheck.services.log import Consumer, Log, MemberId, Record, Stage
 
 _OFFSETS: Final = "offsets"
 _STATUSES: Final = {
     "new": "has not joined yet",
     "expelled": "is expelled",
     "fenced": "is expelled and fenced",
+}
+_STAGES: Final[dict[Stage | None, str]] = {
+    "joining": "has given up its partitions",
+    "assigned": "has yet to call on_assign",
+    "in callback": "is in a callback of its listener",
 }
 
 
@@ -63,8 +68,11 @@ def _describe_consumer(log: Log, consumer: MemberId) -> str:
 
     name = find_process(log, consumer.caller.node, has_handle)
     status = "has crashed" if consumer.caller.has_crashed else _STATUSES.get(log._get_status(consumer))
+    stage = log._get_stage(consumer)
+    status = status or _STAGES.get(stage)
+    start = "its end" if stage in (None, "reading") else "no offset yet"
     assigned = ", ".join(
-        f"partition {partition} at {'its end' if offset is None else f'offset {offset}'}"
+        f"partition {partition} at {start if offset is None else f'offset {offset}'}"
         for partition, offset in log._get_positions(consumer)
     )
     if status is None:
