@@ -13,10 +13,12 @@ from random import Random
 from typing import Any, NamedTuple
 
 from dscheck import Model, action, always, choose, explore, remote, require, var
+from dscheck.services import WrongType
 from dscheck.services.store import Store
 
 KEYS = ("a/1", "a/2", "b/1")
 LAST = "the version that the client has read last"
+SHORT_TIMEOUT = 0.001
 Outcomes = set[tuple[tuple[int, ...], str]]
 """Each with its schedule, which names the client of each call."""
 
@@ -28,7 +30,10 @@ class Call(NamedTuple):
 
     def send(self, store: Any, version: Any = None) -> Any:
         options = {name: version if value == LAST else value for name, value in self.options}
-        return getattr(store, self.method)(*self.arguments, **options)
+        try:
+            return getattr(store, self.method)(*self.arguments, **options)
+        except WrongType:
+            return "WRONGTYPE"
 
 
 class Program(NamedTuple):
@@ -90,11 +95,50 @@ def generate_program(seed: int, product: str) -> Program:
     return Program(setup, tuple(clients))
 
 
+def generate_list_call(random: Random) -> Call:
+    """Return a command for lists, or one that may meet a list."""
+    key, other = random.choices(KEYS, (5, 3, 1), k=2)
+    value, ends = random.choice((1, 2)), random.choices(("LEFT", "RIGHT"), k=2)
+    start, end = random.randint(-4, 3), random.randint(-4, 3)
+    options = [
+        call(random.choice(("lpush", "rpush")), key, *random.choices((1, 2, 3), k=random.randint(1, 2))),
+        call(random.choice(("lpop", "rpop")), key, random.choice((None, None, 0, 1, 2, 9))),
+        call(random.choice(("blpop", "brpop")), random.choice((key, (key, other))), SHORT_TIMEOUT),
+        call("lmove", key, other, *ends),
+        call("blmove", key, other, SHORT_TIMEOUT, *ends),
+        call("rpoplpush", key, other),
+        call("brpoplpush", key, other, SHORT_TIMEOUT),
+        call("lrem", key, random.randint(-2, 2), value),
+        call("ltrim", key, start, end),
+        call("lrange", key, start, end),
+        call("llen", key),
+    ]
+    return random.choice(options) if random.random() < 0.7 else generate_calls(random, "redis", key)[0]
+
+
+def generate_list_program(seed: int) -> Program:
+    """The third client shows which commands end a WATCH."""
+    random, setup = Random(seed), []
+    for key in KEYS:
+        kind = random.choices(("list", "plain", "absent"), (6, 1, 2))[0]
+        if kind == "list":
+            setup.append(call("rpush", key, *random.choices((1, 2), k=random.randint(1, 4))))
+        elif kind == "plain":
+            setup.append(call("put", key, 1))
+        if random.random() < 0.4:
+            setup.append(call("renew", key))
+    if random.random() < 0.3:
+        key = random.choice(KEYS[:2])
+        watcher = (call("watch", key), call("put", key, 2, if_version=LAST))
+        return Program(tuple(setup), ((generate_list_call(random), generate_list_call(random)), (), watcher))
+    return Program(tuple(setup), tuple(tuple(generate_list_call(random) for _ in range(n)) for n in (3, 1)))
+
+
 def get_version(one: Call, result: Any) -> Any:
     """Return the version in the result of a call, or None."""
-    if one.method == "get_versioned":
+    if one.method == "get_versioned" and result != "WRONGTYPE":
         return result[1]
-    return result if one.method == "put_versioned" else None
+    return result if one.method in ("put_versioned", "watch") else None
 
 
 def normalize(product: str, program: Program, results: Sequence[Sequence[Any]], *final: Any) -> str:
@@ -156,6 +200,10 @@ class Scheduled(Store):
     @remote
     def keep_alive(self, key):
         return key in self.expiring and self.renew(key)
+
+    @remote
+    def watch(self, key):
+        return self._reveal_version(key)
 
     def list_expiring(self):
         return sorted(self.expiring)

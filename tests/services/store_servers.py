@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
+import redis
+
 from dscheck.recording.processes import wait_until
 from dscheck.recording.systems.key_value.etcd_gateway import decode, encode, select_prefix
 from dscheck.recording.systems.s3.connection import ReplyError
+from dscheck.recording.systems.system import NoEffect
+from dscheck.services.redis_lists import ListValue, WrongType
 from faults.recording.conftest import TIMEOUT_SECONDS
 
 ANY = object()
@@ -25,7 +29,14 @@ class RedisStore:
     def __init__(self, system, node=0):
         self._system, self._watching = system, []
         self._connection = system.connect_locally(node)
-        self.execute = self._connection.execute
+
+    def execute(self, *command):
+        try:
+            return self._connection.execute(*command)
+        except (NoEffect, OSError) as error:
+            if "WRONGTYPE" in str(error):
+                raise WrongType from error
+            raise
 
     def close(self):
         for connection in (self._connection, *self._watching):
@@ -50,13 +61,23 @@ class RedisStore:
         value = self.execute("GET", key)
         return value and int(value)
 
-    def get_versioned(self, key):
+    def watch(self, key):
         self._watching.append(connection := self._system.connect_locally(0))
         connection.execute("WATCH", key)
+        return connection
+
+    def get_versioned(self, key):
+        connection = self.watch(key)
         return self.get(key), connection
 
     def list(self, prefix):
-        return tuple((key, self.get(key)) for key in sorted(self.execute("KEYS", f"{prefix}*")))
+        return tuple((key, self._read(key)) for key in sorted(self.execute("KEYS", f"{prefix}*")))
+
+    def _read(self, key):
+        try:
+            return self.get(key)
+        except WrongType:
+            return ListValue(tuple(map(int, self.execute("LRANGE", key, 0, -1))))
 
     def list_expiring(self):
         return [key for key in sorted(self.execute("KEYS", "*")) if self.execute("TTL", key) > 0]
@@ -85,6 +106,36 @@ class RedisStore:
         if self.execute("TTL", key) > 0:
             self.execute("PEXPIRE", key, 1)
             assert wait_until(lambda: not self.execute("EXISTS", key), TIMEOUT_SECONDS)
+
+
+class RedisWithLists(RedisStore):
+    """The commands for lists go through redis-py, with the arguments that the model gets."""
+
+    def __init__(self, system, node=0):
+        super().__init__(system, node)
+        address = system.network.hosts[node].address
+        self.client = redis.Redis(address, system.ports[node], decode_responses=True, protocol=2)
+
+    def close(self):
+        self.client.close()
+        super().close()
+
+    def __getattr__(self, command):
+        def send(*arguments):
+            try:
+                return _parse_numbers(getattr(self.client, command)(*arguments))
+            except redis.ResponseError as error:
+                if "WRONGTYPE" in str(error):
+                    raise WrongType from error
+                raise
+
+        return send
+
+
+def _parse_numbers(reply):
+    if isinstance(reply, list | tuple):
+        return type(reply)(map(_parse_numbers, reply))
+    return int(reply) if isinstance(reply, str) and reply.isdigit() else reply
 
 
 class EtcdStore:

@@ -396,6 +396,8 @@ class Listening:
                     await self.act_in_callback(name, self.random.choice(partitions))
                 self.note("return")
         self.is_assigned = name == "on_assign"
+        if not self.is_assigned:  # the Java client forgets its positions here
+            self.consumer._subscription.assign_from_subscribed([])
 
     async def act_in_callback(self, name, partition):
         offset = self.random.randint(0, self.group.find_end(partition))
@@ -504,10 +506,6 @@ def listener_histories(broker):
     return histories
 
 
-def test_the_model_allows_what_a_real_listener_sees(listener_histories):
-    check(listener_histories)
-
-
 class FencesBeforeOnRevoke(Log):
     def _begin_callback(self, consumer, event):
         super()._begin_callback(consumer, event)
@@ -527,9 +525,10 @@ class LooksUpBeforeOnAssign(Log):
         super()._begin_callback(consumer, event)
 
 
-@pytest.mark.parametrize("wrong", [FencesBeforeOnRevoke, NeverLoses, LooksUpBeforeOnAssign])
-def test_a_real_listener_refutes_a_wrong_model(listener_histories, wrong):
-    assert any(list_impossible(wrong, [history]) for history in listener_histories)
+def test_the_model_allows_what_a_real_listener_sees(listener_histories):
+    check(listener_histories)
+    for wrong in (FencesBeforeOnRevoke, NeverLoses, LooksUpBeforeOnAssign):
+        assert any(list_impossible(wrong, [history]) for history in listener_histories), wrong
 
 
 class AcceptsZombies(Log):

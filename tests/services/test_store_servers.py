@@ -3,13 +3,27 @@
 from __future__ import annotations
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from random import Random
 from typing import NamedTuple
 
 import pytest
 
-from dscheck import Model, Verdict, action, always, budget, choose, explore, require, services, sometimes, var
+from dscheck import (
+    Model,
+    Verdict,
+    action,
+    always,
+    budget,
+    choose,
+    explore,
+    remote,
+    require,
+    services,
+    sometimes,
+    var,
+)
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import Server, find_free_port, limit_starts, wait_until
 from dscheck.recording.systems.key_value.etcd import Etcd
@@ -17,10 +31,12 @@ from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.recording.systems.s3.connection import Connection
 from dscheck.recording.systems.s3.settings import Credentials, Settings
 from dscheck.recording.systems.system import NoEffect
+from dscheck.services.redis_lists import ListValue
 from dscheck.services.store import Informer
 from faults.recording.available import system_param
 from faults.recording.conftest import TIMEOUT_SECONDS, has_network  # noqa: F401
 from faults.recording.s3.conftest import ACCESS_KEY, SECRET_KEY, loopback_alone  # noqa: F401
+from services import scripts
 from services.store_programs import (
     KEYS,
     LAST,
@@ -28,12 +44,15 @@ from services.store_programs import (
     Scheduled,
     call,
     generate_calls,
+    generate_list_call,
+    generate_list_program,
     generate_program,
     list_terminal_states,
+    normalize,
     run_in_model,
     run_on_server,
 )
-from services.store_servers import EtcdStore, EtcdWatch, RedisStore, S3Store
+from services.store_servers import EtcdStore, EtcdWatch, RedisStore, RedisWithLists, S3Store
 
 FIRST_SEED = int(os.environ.get("DSCHECK_STORE_SEED", "0"))
 KEY = KEYS[0]
@@ -160,6 +179,67 @@ def test_redis_has_the_outcomes_of_the_model(redis):
         assert refutes(server, "redis", CREATE_AND_DELETE, Scheduled, "etcd")
 
 
+class KeepsEmptyLists(ScheduledRedis):
+    def _write_list(self, key, elements):
+        self._write(key, ListValue(elements))
+
+
+class RotatesInTwoSteps(ScheduledRedis):
+    @remote
+    def rpoplpush(self, src, dst):
+        self.lpush(dst, element := self.rpop(src))
+        return element
+
+
+@pytest.fixture
+def redis_lists(redis):
+    with closing(RedisWithLists(redis)) as server:
+        server.execute("CONFIG", "SET", "hz", 500)  # so that short timeouts end soon
+        yield server
+
+
+def test_the_lists_of_redis_have_the_outcomes_of_the_model(redis_lists):
+    single = call("rpush", KEY, 1), call("renew", KEY)
+    rotation = Program(single, ((call("rpoplpush", KEY, KEY),), ()))
+    programs = [rotation, *(generate_list_program(FIRST_SEED + index) for index in range(300))]
+    compare(redis_lists, ScheduledRedis, "redis", 0, *programs)
+    assert refutes(redis_lists, "redis", Program(single, ((call("lpop", KEY),), ())), KeepsEmptyLists)
+    assert refutes(redis_lists, "redis", rotation, RotatesInTwoSteps)
+
+
+def test_a_blocked_client_of_redis_is_one_whose_call_comes_right_after_the_push(redis_lists):
+    waits = [
+        call("blpop", KEYS[:2]),
+        call("brpop", KEYS[1::-1], 60),
+        call("blmove", KEY, KEYS[1], 0, "LEFT", "LEFT"),
+        call("brpoplpush", KEY, KEYS[2]),  # that key holds no list
+    ]
+    setup, push = (call("put", KEYS[2], 1),), call("rpush", KEY, 1, 2)
+    programs = [Program(setup, ((push, wait),)) for wait in waits]
+    for wait, program, outcomes in zip(
+        waits, programs, run_in_model(ScheduledRedis, "redis", programs), strict=True
+    ):
+        redis_lists.clear()
+        setup[0].send(redis_lists)
+        with ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(wait.send, redis_lists)
+            assert wait_until(lambda: redis_lists.client.info("clients")["blocked_clients"], TIMEOUT_SECONDS)
+            results = [push.send(redis_lists), waiting.result(TIMEOUT_SECONDS)]
+        final = redis_lists.list(""), redis_lists.list_expiring()
+        assert outcomes == {((0, 0), normalize("redis", program, [results], *final))}
+
+
+class Transactional(services.Redis):
+    @remote
+    def try_pop(self):
+        return self.blpop("jobs")
+
+
+def test_a_pop_in_a_transaction_of_redis_does_not_block(redis_lists):
+    [observed] = redis_lists.client.pipeline().blpop("jobs").execute()
+    scripts.compare(observed, Transactional, lambda store: store.try_pop())
+
+
 def test_etcd_has_the_outcomes_of_the_model(etcd):
     with closing(EtcdStore(etcd)) as server:
         renewal = race((PUT_WITH_TTL,), call("keep_alive", KEY))
@@ -198,14 +278,23 @@ def generate_writes(random, product, count):
     return tuple(writes[:count])
 
 
-def test_a_failover_leads_to_the_states_that_a_redis_replica_goes_through(redis):
-    programs = tuple(generate_writes(Random(FIRST_SEED + index), "redis", 6) for index in range(30))
+def generate_list_writes(random):
+    return call("rpush", KEY, 1, 2, 1), *(generate_list_call(random) for _ in range(5))
+
+
+@pytest.mark.parametrize(
+    ("store_class", "generate"),
+    [(Scheduled, lambda random: generate_writes(random, "redis", 6)), (ScheduledRedis, generate_list_writes)],
+    ids=["plain", "lists"],
+)
+def test_a_failover_leads_to_the_states_that_a_redis_replica_goes_through(redis, store_class, generate):
+    programs = tuple(generate(Random(FIRST_SEED + index)) for index in range(30))
 
     class FailingOver(Model):
         number: int = var(0)
 
         def setup(self):
-            [self.store] = self.make(Scheduled, 1, "store")
+            [self.store] = self.make(store_class, 1, "store")
             self.store.failovers, self.number = 1, choose(range(len(programs)))
             for write in programs[self.number]:
                 write.send(self.store)
@@ -217,13 +306,16 @@ def test_a_failover_leads_to_the_states_that_a_redis_replica_goes_through(redis)
     expected, observed = set(), set()
     for state in list_terminal_states(FailingOver()):
         pairs = tuple(sorted(state("store1.data").items()))
-        expected.add((state("number"), pairs, *sorted(state("store1.expiring"))))
-    with closing(RedisStore(redis)) as primary, closing(RedisStore(redis, 1)) as replica:
+        expected.add((state("number"), repr(pairs), *sorted(state("store1.expiring"))))
+    with closing(RedisWithLists(redis)) as primary, closing(RedisStore(redis, 1)) as replica:
         for number, writes in enumerate(programs):
             for write in (call("clear"), *writes):
                 write.send(primary)
+                primary.execute(
+                    "PUBLISH", "marker", 1
+                )  # WAIT covers only what precedes this connection's write
                 assert primary.execute("WAIT", 1, 0) == 1
-                observed.add((number, replica.list(""), *replica.list_expiring()))
+                observed.add((number, repr(replica.list("")), *replica.list_expiring()))
     assert observed == expected
 
 

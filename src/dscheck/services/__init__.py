@@ -11,6 +11,7 @@ Each is a node, which you can subclass. Its methods marked @simplification say w
     retries.py        the retries that a client library makes by itself
     recovery.py       the step in which a crashed server forgets its memory
     redis.py, etcd.py, s3.py, dynamodb.py, kubernetes.py    the stores of these systems
+    redis_lists.py    the list commands of Redis
     queue.py          a work queue
     rabbitmq.py, sqs.py, beanstalkd.py                      the queues of these systems
     log.py            a partitioned log with consumer groups
@@ -27,6 +28,7 @@ from dscheck.services.log import CommitFailed, Consumer, Log, Record
 from dscheck.services.queue import Delivery, Queue
 from dscheck.services.rabbitmq import RabbitMQ
 from dscheck.services.redis import Redis
+from dscheck.services.redis_lists import WrongType
 from dscheck.services.s3 import S3
 from dscheck.services.sql import MariaDB, Postgres, Sql, SqlConnection, Transaction
 from dscheck.services.sql_engine import (
@@ -77,4 +79,5 @@ __all__ = [
     "Transaction",
     "TransactionAborted",
     "UniqueViolation",
+    "WrongType",
 ]

@@ -715,6 +715,11 @@ class Log(Node):
     def _rebalances_during_polls(self) -> None:
         """A rebalance may go on between two polls of a consumer that joins, or restart before `on_assign`."""
 
+    @simplification("a rebalance of {self} resets all positions, as in the Java client but not kafka-python")
+    def _resets_all_positions(self, usage: Usage) -> bool:
+        """kafka-python keeps its position in a partition that it gets again."""
+        return usage.mentions("on_assign", "on_revoke", "on_lost")
+
     @simplification()
     def _follows_the_java_client(self) -> None:
         """kafka-python calls `on_revoke` even without partitions, and keeps `assignment` while it joins."""

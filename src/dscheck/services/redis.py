@@ -6,15 +6,20 @@ from typing import Any
 
 from dscheck import Usage, action, require, simplification, var
 from dscheck.services.recovery import Recovering
+from dscheck.services.redis_lists import RedisLists
 from dscheck.services.retries import Retrying
-from dscheck.services.store import Snapshot, SpecificStore, Store
+from dscheck.services.store import Snapshot, Store
 
 
-class Redis(SpecificStore, Recovering, Retrying):
+class Redis(RedisLists, Recovering, Retrying):
     """Redis with its default persistence, and a client such as redis-py.
 
     A crash takes it back to any earlier state since `setup`. A version stands for WATCH, so an absent key has
     one too, and `renew`, `persist` and a crash change it.
+
+    **Lists.** An empty list is no key, and so loses its TTL. `put` replaces a list, while `get`, `increment`
+    and `if_value` raise `WrongType`. Inside a `@remote` method of your own, a blocking pop does not wait. A
+    late one still takes an element, as on a connection that the server believes to be open.
 
     Attributes:
         is_durable: Whether every write survives a crash, as with `appendfsync always`.

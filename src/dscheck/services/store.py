@@ -22,7 +22,7 @@ from dscheck import (
     var,
     volatile,
 )
-from dscheck.checker.notation.marks import list_remote_methods
+from dscheck.checker.notation.marks import REMOTE, list_remote_methods
 from dscheck.checker.notation.processes.calls import PendingCall
 
 P = ParamSpec("P")
@@ -31,6 +31,7 @@ T = TypeVar("T")
 Pairs = tuple[tuple[str, Any], ...]
 _PRODUCTS: Final = ("etcd", "kubernetes", "redis", "s3")
 _REPLICA_READ: Final = "_dscheck_replica_read"
+_NOT_INHERITED: Final = "_dscheck_not_inherited"
 
 
 class Condition(Enum):
@@ -59,6 +60,19 @@ class _Event(NamedTuple):
     value: Any
     """None after a delete."""
     version: Any
+
+
+def not_inherited(method: T) -> T:
+    """Mark a @remote method that 0.8.0 lacked, so that a subclass may have its own member of that name.
+
+    Such a member is remote, or a replica read, only if it has that mark itself.
+    """
+    vars(method).update({_NOT_INHERITED: True, REMOTE: _keep})
+    return method
+
+
+def _keep(member: T) -> T:
+    return member
 
 
 class Store(Node):
@@ -129,7 +143,7 @@ class Store(Node):
     def get(self, key: str, *, consistent: bool = False) -> Any:
         """Return the value, or None. With `consistent`, it is current in spite of `stale_reads`."""
         self._check_key(key)
-        return self._read_replica_data(consistent).get(key)
+        return self._check_plain(key, self._read_replica_data(consistent).get(key))
 
     @remote
     def get_versioned(self, key: str) -> tuple[Any, Any]:
@@ -185,7 +199,7 @@ class Store(Node):
     def increment(self, key: str, amount: int = 1) -> int:
         """Add to a number, which is 0 if absent, and return the sum. The key keeps its TTL."""
         self._check_key(key)
-        total: int = self.data.get(key, 0) + amount
+        total: int = self._check_plain(key, self.data.get(key, 0)) + amount
         self._write(key, total)
         return total
 
@@ -261,11 +275,15 @@ class Store(Node):
         if not isinstance(key, str):
             raise ModelError(f'{self}: the key {key!r} is not a string; write one such as f"job/{{number}}"')
 
+    def _check_plain(self, key: str, value: Any) -> Any:
+        """Return a key's value. A store with other types than plain values raises its error for those."""
+        return value
+
     def _matches(self, key: str, value: Any, version: Any = Condition.ANY) -> bool:
         self._check_key(key)
         if version is None:
             raise ModelError(f"{self}: if_version=None for {key!r}; pass a version, or write if_absent=True")
-        if not isinstance(value, Condition) and value != self.data.get(key):
+        if not isinstance(value, Condition) and value != self._check_plain(key, self.data.get(key)):
             return False
         return isinstance(version, Condition) or bool(version == self.version(key))
 
@@ -434,9 +452,7 @@ class Store(Node):
     def _has_own_methods(self) -> bool:
         """Return whether the user has added a @remote method that is not marked as a read."""
         cls = type(self)
-        services = [base for base in cls.__mro__ if base.__module__.startswith(f"{__package__}.")]
-        names = [method.__name__ for method in list_remote_methods(cls)]
-        own = [name for name in names if not any(hasattr(service, name) for service in services)]
+        own = [method.__name__ for method in list_remote_methods(cls) if not _is_built_in(cls, method)]
         return not all(_is_replica_read(cls, name) for name in own)
 
 
@@ -611,7 +627,19 @@ class Informer(Node):
 
 def _is_replica_read(cls: type, name: str | None) -> bool:
     """An override of such a read is one too."""
-    return name is not None and any(hasattr(vars(base).get(name), _REPLICA_READ) for base in cls.__mro__)
+    return name is not None and any(hasattr(one, _REPLICA_READ) for one in _list_definitions(cls, name))
+
+
+def _is_built_in(cls: type, method: Callable[..., Any]) -> bool:
+    """Return whether a method is one of dscheck's, or overrides one."""
+    definitions = [method, *_list_definitions(cls, method.__name__)]
+    return any(str(getattr(one, "__module__", "")).startswith(f"{__package__}.") for one in definitions)
+
+
+def _list_definitions(cls: type, name: str) -> list[Any]:
+    """Return the member of that name, and those that it overrides."""
+    members = [vars(base)[name] for base in cls.__mro__ if name in vars(base)]
+    return members[:1] + [member for member in members[1:] if not hasattr(member, _NOT_INHERITED)]
 
 
 def _select(data: dict[str, Any], prefix: str) -> Pairs:
