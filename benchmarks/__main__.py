@@ -69,6 +69,7 @@ PARTS: Final = {
     "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
     "naive": Part("naive --time 600"),
     "rewrites": Part("rewrites"),
+    "designs": Part("designs"),
     "porcupine": Part("verify.whole_commands --runs 3", "go"),
     "general-search": Part("verify.general --only basic", "go"),
     "conditional-writes": Part("versioned_kv --only 'keys*' --up-to 20000", "go"),

@@ -6,6 +6,7 @@ from contextlib import suppress
 import pytest
 
 from dscheck import (
+    DscheckError,
     Model,
     Node,
     Verdict,
@@ -142,6 +143,15 @@ def test_a_large_search_starts_again_with_merged_steps(monkeypatch):
 def test_a_search_with_a_checkpoint_keeps_all_states(monkeypatch, tmp_path):
     monkeypatch.setattr(merging, "AUTO_THRESHOLD_STATES", 20)
     assert not explore(Increments(size=3), checkpoint=tmp_path / "saved").has_merged_steps
+
+
+def test_a_merged_search_resumes_from_its_checkpoint(tmp_path):
+    options = {"merge_steps": "on", "checkpoint": tmp_path / "saved"}
+    first, resumed = (explore(Increments(size=3), **options) for _ in range(2))
+    assert resumed.has_merged_steps
+    assert resumed.levels == first.levels == explore(Increments(size=3), merge_steps="on").levels
+    with pytest.raises(DscheckError, match="belongs to another search"):
+        explore(Increments(size=3), checkpoint=tmp_path / "saved")
 
 
 def test_only_a_model_with_remote_calls_is_merged_automatically(monkeypatch):

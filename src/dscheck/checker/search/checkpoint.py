@@ -531,6 +531,7 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
         "deadlock": request.deadlock,
         "properties": None if request.properties is None else list(request.properties),
         "symmetry": request.symmetry,
+        "merge_steps": "on" if request.merge_steps == "on" else None,  # with a checkpoint, "auto" is "off"
         "cluster": request.cluster,
     }
 

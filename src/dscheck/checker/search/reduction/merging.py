@@ -1,7 +1,8 @@
 """Decides whether a search merges local steps (rules/reduction/local_steps.py).
 
 With `merge_steps="auto"`, a model with remote calls starts unmerged, and starts again after
-`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace.
+`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace. A search
+with a checkpoint does not start again, since that would discard what an earlier release has stored.
 """
 
 from __future__ import annotations
@@ -33,9 +34,10 @@ def plan_merging(system: System, request: Request, *, has_checkpoint: bool) -> i
         OptionError: The request demands it, but it is not possible.
     """
     layout, is_required = system.model.layout, request.merge_steps == "on"
-    if not (is_required or (request.merge_steps == "auto" and layout.processes and layout.remote_nodes)):
+    may_restart = request.merge_steps == "auto" and not has_checkpoint
+    if not (is_required or (may_restart and layout.processes and layout.remote_nodes)):
         return None
-    obstacle = format_option("checkpoint") if has_checkpoint else _find_obstacle(system, request)
+    obstacle = _find_obstacle(system, request)
     if obstacle and is_required:
         raise OptionError(f"{format_option('merge_steps', 'on')} does not work with {obstacle}; leave it out")
     if obstacle:
