@@ -73,6 +73,8 @@ def _collect_yielded(definition: ast.FunctionDef) -> ast.FunctionDef:
                 return fill("_ITEMS_.append(ITEM); {_ITEMS_[-1]}", node, ITEM=item)
             case ast.Expr(ast.YieldFrom(items)):
                 return fill("for _ITEM_ in ITEMS: _ITEMS_.append(_ITEM_); {_ITEM_}", node, ITEMS=items)
+            case ast.While(ast.Constant()):
+                raise NotCompiled("a generator may be endless")
             case ast.Return(None):
                 return fill("return _ITEMS_", node)
             case ast.Return():
