@@ -283,7 +283,19 @@ class Suppressing(Jobs):
         return choose([job for job in self.queued if 6 // job])
 
 
-@pytest.mark.parametrize("cls", [Catching, Suppressing])
+class CatchingInHelper(Jobs):
+    @action
+    def finish(self):
+        self.queued.remove(choose(self.list_options()))
+
+    def list_options(self):
+        try:
+            return [job for job in self.queued if 6 // job]
+        except ZeroDivisionError:
+            return [0]
+
+
+@pytest.mark.parametrize("cls", [Catching, Suppressing, CatchingInHelper])
 def test_an_exception_that_is_caught_hides_the_other_members(cls):
     result = explore(cls(), **TRACKED)
     assert (result.states, result.transitions, list_member_methods(result)) == (5, 5, set())

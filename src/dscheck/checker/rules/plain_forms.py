@@ -18,6 +18,7 @@ from contextlib import suppress
 from types import ModuleType
 from typing import Any, Final
 
+from dscheck.checker.rules.python_functions import resolve_global
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.generated_code import fill_expression, map_children, replace_fields
 from dscheck.common.syntax import list_bound_names, list_parameters
@@ -44,12 +45,12 @@ class Simplifier:
 
     def _resolve(self, node: ast.expr) -> Any:
         """Return the global that an expression names; None if it is no such expression."""
-        match node:
-            case ast.Name(name) if name not in self._bound and self._definition.is_global(name):
-                return self._definition.function.__globals__.get(name, vars(builtins).get(name))
-            case ast.Attribute(owner, name) if type(module := self._resolve(owner)) is ModuleType:
-                return vars(module).get(name)
-        return None
+        return resolve_global(node, self._find_global)
+
+    def _find_global(self, name: str) -> object:
+        if name in self._bound or not self._definition.is_global(name):
+            return None
+        return self._definition.function.__globals__.get(name, vars(builtins).get(name))
 
     # -- statements
 
@@ -123,6 +124,8 @@ class Simplifier:
 
     def convert(self, node: Any) -> Any:
         """Rewrite a statement or an expression."""
+        if isinstance(node, ast.Try | ast.With):  # it could catch an exception that the original lacks
+            return node
         if isinstance(node, ast.FunctionDef | ast.For | ast.If):
             node = replace_fields(node, body=self._inline_locals(node.body))
         node = map_children(node, self.convert)

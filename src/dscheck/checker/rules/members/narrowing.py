@@ -89,7 +89,9 @@ class Narrower:
         def convert(node: ast.AST) -> ast.AST:
             if isinstance(node, ast.Return) and node.value:
                 return replace_fields(node, value=self.narrow(node.value, definition))
-            return node if isinstance(node, ast.FunctionDef) else map_children(node, convert)
+            # A handler might catch an exception that only another member causes.
+            is_kept = isinstance(node, ast.FunctionDef | ast.Try | ast.TryStar | ast.With)
+            return node if is_kept else map_children(node, convert)
 
         plain: ast.FunctionDef = Simplifier(definition).convert(as_comprehension(definition.node))
         return map_children(plain, convert).body
