@@ -220,3 +220,14 @@ def test_the_forecast_of_independent_steps_is_not_much_too_high(flags):
     levels = [comb(flags, depth) for depth in range(flags + 1)]
     forecasts = [forecast_states(levels[:known]) for known in range(1, flags)]
     assert 0.9 * 2**flags < max(forecasts) < 1.2 * 2**flags
+
+
+@pytest.mark.slow
+def test_a_trial_keeps_walks_from_a_search_whose_runs_end_soon(monkeypatch):
+    allowed, walk = [], auto_walks.AutoWalks._walk
+    monkeypatch.setattr(auto_walks, "FIRST_PAUSE_STATES", 5_000)
+    monkeypatch.setattr(auto_walks, "MIN_WORK", 0.02)
+    monkeypatch.setattr(auto_walks, "_TRIAL_WORK", 0.001)
+    monkeypatch.setattr(auto_walks.AutoWalks, "_walk", lambda *args: allowed.append(args[-1]) or walk(*args))
+    assert explore(Tree(height=8)).verdict is Verdict.HOLDS
+    assert allowed == [0.001]

@@ -1,0 +1,226 @@
+"""Audits, warnings and second searches keep to one allowance, unless a model observes an order."""
+
+import pytest
+
+from dscheck import Model, Node, Verdict, action, always, choose, explore, param, process, require, var, view
+from dscheck.checker.rules.audits import allowance
+from dscheck.checker.rules.audits.allowance import Allowance
+from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
+from dscheck.checker.rules.compiled_model import CompiledModel
+from dscheck.checker.search.lint import stuck
+from dscheck.checker.search.reduction.view_audit import ViewAudit
+from dscheck.services import Postgres
+
+pytestmark = pytest.mark.slow
+
+SECOND_SEARCH = "the search with ordered keys"
+
+
+@pytest.fixture
+def small_allowance(monkeypatch):
+    """Let a search of a few hundred states behave as a large one does."""
+    monkeypatch.setattr(allowance, "MIN_WORK", 0.001)
+    monkeypatch.setattr(allowance, "MIN_PART", 0.0001)
+
+
+def count_calls(monkeypatch, owner, name):
+    calls, original = [], getattr(owner, name)
+    monkeypatch.setattr(owner, name, lambda *args, **options: calls.append(1) or original(*args, **options))
+    return calls
+
+
+def test_searches_share_the_minimum():
+    shared = Allowance()
+    shared.earn(0.5)
+    shared.take(1).charge(0.15)
+    shared.earn(0.5)
+    assert (shared.total, shared.left) == pytest.approx((0.2, 0.05))
+    shared.earn(9)
+    assert (shared.total, shared.left) == pytest.approx((2, 1.85))
+
+
+def test_the_others_do_not_pay_for_a_lifted_part():
+    shared = Allowance()
+    part = shared.take(0.5)
+    part.lift()
+    part.charge(100)
+    assert (part.is_used_up, shared.left) == (False, allowance.MIN_WORK)
+
+
+class App(Node): ...
+
+
+class SignUps(Model):
+    promised: set = var(set())
+
+    def setup(self):
+        [self.db] = self.make(Postgres, 1, "db")
+        self.db.create_table("users", unique=["name"])
+        self.make(App, 2, "app")
+
+    @process
+    async def sign_up(self, app: App):
+        async with self.db.transaction() as tx:
+            await tx.insert("users", name=app.name)
+            rows = await tx.select("users")
+        self.promised.update(row.name for row in rows)
+
+    @always
+    def promised_users_exist(self):
+        return self.promised <= {row.name for row in self.db.rows("users")}
+
+
+@pytest.mark.exhaustive
+def test_the_audits_of_a_service_keep_to_the_allowance():
+    result = explore(SignUps())
+    granted = result.graph.system.allowance
+    assert result.verdict is Verdict.HOLDS
+    assert granted.total == allowance.MIN_WORK
+    assert -allowance.MIN_WORK / 2 < granted.left < granted.total
+    strict = explore(SignUps(), strict=True)
+    assert strict.verdict is Verdict.HOLDS
+    assert SAMPLED_ORDERS not in strict.account.assumptions
+
+
+class Router(Model):
+    served: int = var(0)
+    hosts: set[str] = var({"a", "b"})
+    host: str = var("a")
+
+    @action
+    def serve(self):
+        require(self.served < 300)
+        self.served += 1
+        listed = list(self.hosts)
+        self.host = min(listed[self.served // 1_000 :])
+
+    @always
+    def stays(self):
+        return self.host == "a"
+
+
+@pytest.mark.usefixtures("small_allowance")
+def test_what_a_short_audit_leaves_open_is_an_assumption_unless_more_is_requested(monkeypatch):
+    runs = count_calls(monkeypatch, CompiledModel, "run")
+    result = explore(Router(), direct="off")
+    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, (SAMPLED_ORDERS,))
+    usual = len(runs)
+    for options in ({"strict": True}, {"audit": "all"}):
+        runs.clear()
+        result = explore(Router(), direct="off", **options)
+        assert len(runs) > 1.5 * usual
+        assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+
+
+class Line(Model):
+    """The order of `waiting` is observed only at the time `rare`."""
+
+    rare: int = param(150)
+    time: int = var(0)
+    waiting: dict = var({})
+    is_unfair: bool = var(False)
+
+    @action
+    def join(self, client: range(2)):
+        self.waiting[client] = 1
+
+    @action
+    def tick(self):
+        require(self.time < 200)
+        self.time += 1
+        if self.time == self.rare:
+            self.is_unfair = list(self.waiting) == [1, 0]
+
+    @always
+    def is_fair(self):
+        return not self.is_unfair
+
+
+@pytest.mark.usefixtures("small_allowance")
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_rare_use_of_an_order_is_found_whatever_the_allowance(direct):
+    assert explore(Line(), direct=direct).verdict is Verdict.VIOLATED
+
+
+class Lookups(Model):
+    """The analysis of the source cannot follow a process that has a container in a local."""
+
+    time: int = var(0)
+    waiting: dict = var({})
+
+    @action
+    def join(self, client: range(3)):
+        self.waiting[client] = 1
+
+    @process
+    def tick(self):
+        seen = []
+        while self.time < 60:
+            yield
+            self.time += 1
+            seen[:] = [0 in self.waiting]
+
+    @always
+    def is_early(self):
+        return self.time <= 60
+
+
+@pytest.mark.usefixtures("small_allowance")
+def test_no_second_search_follows_if_no_run_has_listed_a_dict():
+    result = explore(Lookups(), direct="on")
+    assert result.verdict is Verdict.HOLDS
+    assert "the order of the keys in Lookups.waiting" in result.account.assumptions[0]
+    assert SECOND_SEARCH not in result.audit_seconds
+    strict = explore(Lookups(), direct="on", strict=True)
+    assert (strict.verdict, strict.account.assumptions) == (Verdict.HOLDS, ())
+
+
+class Polls(Model):
+    seed: int = var(0)
+    is_open: bool = var(False)
+
+    def setup(self):
+        self.seed = choose(range(300))
+
+    @process
+    def enter(self):
+        while not self.is_open:
+            yield
+
+    @always
+    def stays_closed(self):
+        return not self.is_open
+
+
+def test_a_graph_beyond_the_allowance_is_built_only_on_request(monkeypatch):
+    assert "polls forever" in explore(Polls()).warnings[0]
+    monkeypatch.setattr(allowance, "MIN_WORK", 0.001)
+    graphs = count_calls(monkeypatch, stuck, "_warn_from_graph")
+    explore(Polls())
+    assert not graphs
+    assert "polls forever" in explore(Polls(), strict=True).warnings[0]
+
+
+def test_the_audit_of_a_view_ends_with_the_allowance(monkeypatch):
+    class Clock(Model):
+        time: int = var(0)
+
+        @action
+        def tick(self):
+            self.time = abs(self.time) + 1
+
+        @view
+        def parity(self):
+            return self.time % 2
+
+        @always
+        def is_positive(self):
+            return self.time >= 0
+
+    compared = count_calls(monkeypatch, ViewAudit, "_compare")
+    explore(Clock())
+    usual = len(compared)
+    monkeypatch.setattr(allowance, "MIN_WORK", allowance.MIN_WORK / 5)
+    result = explore(Clock())
+    assert 0 < 2 * (len(compared) - usual) < usual
+    assert "behave alike" in result.account.assumptions[0]
