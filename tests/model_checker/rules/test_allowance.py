@@ -136,42 +136,52 @@ class Line(Model):
         return not self.is_unfair
 
 
-@pytest.mark.usefixtures("small_allowance")
-@pytest.mark.parametrize("direct", ["off", "on"])
-def test_a_rare_use_of_an_order_is_found_whatever_the_allowance(direct):
-    assert explore(Line(), direct=direct).verdict is Verdict.VIOLATED
-
-
-class Lookups(Model):
+class LineOfProcess(Line):
     """The analysis of the source cannot follow a process that has a container in a local."""
-
-    time: int = var(0)
-    waiting: dict = var({})
-
-    @action
-    def join(self, client: range(3)):
-        self.waiting[client] = 1
 
     @process
     def tick(self):
         seen = []
-        while self.time < 60:
+        while self.time < 200:
             yield
             self.time += 1
-            seen[:] = [0 in self.waiting]
-
-    @always
-    def is_early(self):
-        return self.time <= 60
+            if self.time == self.rare:
+                seen[:] = self.waiting
+                self.is_unfair = seen == [1, 0]
 
 
 @pytest.mark.usefixtures("small_allowance")
-def test_no_second_search_follows_if_no_run_has_listed_a_dict():
-    result = explore(Lookups(), direct="on")
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize("model", [Line, LineOfProcess])
+def test_a_rare_use_of_an_order_is_found_whatever_the_allowance(model, direct):
+    assert explore(model(), direct=direct).verdict is Verdict.VIOLATED
+
+
+class Lookups(Model):
+    """The process has a dict in a local, but never lists it."""
+
+    time: int = var(0)
+
+    @process
+    def tick(self):
+        seen = {}
+        while self.time < 100:
+            yield
+            self.time += 1
+            seen[choose(("a", "b"))] = True
+
+    @always
+    def is_early(self):
+        return self.time <= 100
+
+
+@pytest.mark.usefixtures("small_allowance")
+def test_no_second_search_follows_without_evidence_of_a_use_of_an_order():
+    result = explore(Lookups())
     assert result.verdict is Verdict.HOLDS
-    assert "the order of the keys in Lookups.waiting" in result.account.assumptions[0]
+    assert "the order of the keys in Lookups.tick" in result.account.assumptions[0]
     assert SECOND_SEARCH not in result.audit_seconds
-    strict = explore(Lookups(), direct="on", strict=True)
+    strict = explore(Lookups(), strict=True)
     assert (strict.verdict, strict.account.assumptions) == (Verdict.HOLDS, ())
 
 

@@ -4,7 +4,8 @@ A counterexample is replayed with Python's order. Any other result is compared w
 whose states record the order of the dicts in question. If they agree, the first is reported: its counts treat
 equal dicts as one state, as `==` does.
 
-Unless a run has listed such a dict, the second search gets only what the audits have left of their allowance.
+Unless the model is known to observe such an order, the second search gets only what the audits have left of
+their allowance.
 """
 
 from __future__ import annotations
@@ -83,8 +84,8 @@ class SecondSearch:
         return second if _is_conclusive(second) else None
 
     def _count_affordable_states(self) -> float:
-        """The allowance limits it only if no run has observed an order, and the first result is a pass."""
-        is_needed = self._system.dict_order_audit.has_seen_listing or self._first.verdict is not Verdict.HOLDS
+        """The allowance applies only to a pass, without evidence that the model observes an order."""
+        is_needed = self._system.dict_order_audit.has_evidence or self._first.verdict is not Verdict.HOLDS
         if is_needed or self._allowance is None:
             return inf
         return self._first.states * self._allowance.count_searches()

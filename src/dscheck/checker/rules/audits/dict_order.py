@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 _FOR_SMALL_SEARCH: Final = Effort(20_000, 6_000)
 _FOR_LARGE_SEARCH: Final = Effort(1_000, 1_000)
-"""The sizes of the sample. Until a run lists a dict, the allowance may end it sooner."""
+"""The sizes of the sample. Without evidence of a use of an order, the allowance may end it sooner."""
 _FOR_EVIDENCE: Final = Effort(60_000, 60_000)
 """For a counterexample or a proof."""
 _BY_MODE: Final = {
@@ -106,8 +106,15 @@ class DictOrderAudit:
         return (self._open | self._open_on_path) - {IDENTITY}
 
     @property
-    def has_seen_listing(self) -> bool:
-        """Whether a run has really observed an order that the states do not record."""
+    def has_evidence(self) -> bool:
+        """Whether a run, or a line of the source, observes an order that the states do not record.
+
+        The line counts because it may run too rarely for any sample.
+        """
+        return self._has_met_alternatives or (self._repeated is not None and self._uses.is_use_located)
+
+    @property
+    def _has_met_alternatives(self) -> bool:
         return self._repeated is not None and self._repeated.has_met_alternatives
 
     @property
@@ -117,7 +124,7 @@ class DictOrderAudit:
 
     def describe_assumption(self) -> Iterator[str]:
         """Yield what the verdict assumes, if some dicts are open."""
-        if self._is_cut_short and not self.has_seen_listing:
+        if self._is_cut_short and not self._has_met_alternatives:
             yield "no method depends on the order of keys, or on `is` between containers (not tested)"
             return
         if labels := sorted(self.open_labels):
@@ -215,6 +222,8 @@ class DictOrderAudit:
         _, _, mode, scope, work = self._question
         if mode == "strict" and scope == "any":  # no search can decide a proof, so the long audit follows
             return Open(labels)
+        if self._uses.is_use_located:
+            work.lift()
         return self._vary_search("sample" if mode == "strict" else mode, work, is_long=False)
 
     def _vary_at_length(self, labels: frozenset[str]) -> Answer:

@@ -23,6 +23,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param, list_annotated_values
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
+from dscheck.checker.rules.audits.allowance import search_within
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.slot import Slot, State, number_at
 from dscheck.checker.rules.slot_table import Slots
@@ -117,10 +118,7 @@ def _search_first_steps(original: System, subjects: Collection[Subject]) -> dict
     system = System(original.model, properties=())
     search = Search(system.rules, system, system.initial)
     system.allowance = original.allowance
-    report = search.breadth_first(states=_MAX_SEARCHED_STATES, pause_states=2 * len(system.initial))
-    while report.is_paused and system.estimate_python_work() < system.allowance.total:
-        report = search.breadth_first(states=_MAX_SEARCHED_STATES, pause_states=2 * sum(report.stored))
-    stored = sum(report.stored)
+    stored = sum(search_within(system.allowance.total, system, search, states=_MAX_SEARCHED_STATES).stored)
     excluded_values = [value for value in _iter_excluded_values(system) if value.subject in subjects]
     return _describe_first_steps(system, search, stored, excluded_values)
 

@@ -6,7 +6,7 @@ An order matters if a method observes it, or copies it to a dict whose order mat
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Set
 from functools import cache
 from itertools import product
 from types import FunctionType
@@ -33,6 +33,8 @@ class _Uses(NamedTuple):
     observed: set[str]
     copies: set[tuple[str, str]]
     """The labels from and to which the method may copy an order."""
+    guessed: Set[str] = frozenset()
+    """The `observed` labels for which no line is known that lists the dict."""
 
 
 class KeyUses:
@@ -64,6 +66,8 @@ class KeyUses:
         self.labels = relevant & _close(filter(self._is_lost, relevant), copies)
         """The dicts whose key order a method may observe, although states do not record it or its source."""
         self.observers = {name for name, one in uses if one.observed & self.labels}
+        self.is_use_located = any((one.observed - one.guessed) & self.labels for _, one in uses)
+        """Whether the source has a line that may observe the order of one of the `labels`."""
         self.methods = self.observers | {
             name for name, one in uses if any(self.labels.issuperset(copy) for copy in one.copies)
         }
@@ -164,7 +168,8 @@ class KeyUses:
                 used.add(label)
                 if mentions is None or name in mentions.listed or self._has_other_dicts(label):
                     listed.add(label)
-        return _Uses(listed, set(product(listed, used)) if instance.kind in STEPS else set())
+        guessed = {one for one in listed if mentions is None or one.rpartition(".")[2] not in mentions.listed}
+        return _Uses(listed, set(product(listed, used)) if instance.kind in STEPS else set(), guessed)
 
 
 def _is_built_in(function: Any) -> bool:
