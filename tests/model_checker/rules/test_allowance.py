@@ -20,6 +20,7 @@ SECOND_SEARCH = "the search with ordered keys"
 def small_allowance(monkeypatch):
     """Let a search of a few hundred states behave as a large one does."""
     monkeypatch.setattr(allowance, "MIN_WORK", 0.001)
+    monkeypatch.setattr(allowance, "SHARE", 0.02)
     monkeypatch.setattr(allowance, "MIN_PART", 0.0001)
 
 

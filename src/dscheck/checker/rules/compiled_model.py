@@ -21,7 +21,7 @@ from dscheck.checker.notation.copies import check_live_copies
 from dscheck.checker.notation.precision import MEMBERS, CannotSplit, NeedsPrecision
 from dscheck.checker.notation.printing import Printed, capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
-from dscheck.checker.notation.run import Disabled, Place, Run, running
+from dscheck.checker.notation.run import Disabled, Place, running
 from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.notation.views import VIEW
@@ -453,7 +453,7 @@ class CompiledModel(ABC):
         return [*predicates, *steps]
 
     @contextmanager
-    def reading(self, state: State) -> Iterator[Run]:
+    def reading(self, state: State) -> Iterator[ReadOnlyRun]:
         run = ReadOnlyRun(self.encoding, observe_state(state), "an explanation")
         with self.model.layout.lock, running(run):
             yield run

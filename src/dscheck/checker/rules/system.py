@@ -17,9 +17,10 @@ from collections.abc import Callable, Collection, Container, Iterable, Iterator,
 from contextlib import contextmanager
 from functools import cached_property
 from itertools import groupby, pairwise
+from math import inf
 from operator import itemgetter
 from time import monotonic
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_name
 from dscheck._engine import NO_MEMBER
@@ -62,6 +63,7 @@ from dscheck.common.errors import ModelError, user_code
 from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
+    from dscheck._engine import Report, Search
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.instances import EngineFinding
@@ -224,6 +226,15 @@ class System(CompiledModel):
         methods = (method for method in self.direct.policy.methods.values() if method.trees)
         work = sum(estimate_runs(method, self.instances[method.trees[0]]) for method in methods)
         return work + (self.spec.estimate_python_work() if self.spec else 0.0)
+
+    def search_within_allowance(self, search: Search, **options: Any) -> Report:
+        """Search for an audit or a warning, until all runs of this system have taken the allowance."""
+        work, stored = self.allowance.total, len(self.initial)
+        while True:
+            report = search.breadth_first(pause_states=None if work == inf else 2 * stored, **options)
+            stored = sum(report.stored)
+            if not report.is_paused or self.estimate_python_work() >= work:
+                return report
 
     def estimate_value_bytes(self) -> int:
         """Return about how much memory the values of variables take, and the results of direct runs."""

@@ -18,14 +18,12 @@ audited in full.
 from __future__ import annotations
 
 from math import inf
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from dscheck._engine import Report, Search
     from dscheck.checker.rules.direct.policy import Method
     from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.runs.footprint import Footprint
-    from dscheck.checker.rules.system import System
 
 SHARE: Final = 0.2
 MIN_WORK: Final = 0.2
@@ -89,16 +87,6 @@ class Allowance(Part):
 
     def take(self, fraction: float) -> Part:
         return Part(max(self.left * fraction, MIN_PART), self)
-
-
-def search_within(work: float, system: System, search: Search, **options: Any) -> Report:
-    """Run a further search of a new system, and stop once its runs in Python have taken about this work."""
-    stored = len(system.initial)
-    while True:
-        report = search.breadth_first(pause_states=None if work == inf else 2 * stored, **options)
-        stored = sum(report.stored)
-        if not report.is_paused or system.estimate_python_work() >= work:
-            return report
 
 
 def estimate_run(instance: Instance, footprint: Footprint | None = None) -> float:

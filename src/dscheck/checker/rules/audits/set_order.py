@@ -32,7 +32,7 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.audits.allowance import Part, search_within
+from dscheck.checker.rules.audits.allowance import Part
 from dscheck.checker.rules.audits.instrumenting import Instrumentation, instrumenting
 from dscheck.checker.rules.audits.repetition import (
     SMALL_SEARCH,
@@ -139,9 +139,7 @@ def _audit_search(
         # To finish, it needs a limit above the number of states.
         may_finish = report.stop in ("exhausted", "depth") and report.states < min(size, _MAX_SEARCHED_AGAIN)
         limit = max(SMALL_SEARCH, report.states + 1) if may_finish else SMALL_SEARCH
-        again = search_within(
-            system.allowance.total, fresh, search, states=limit, depth=depth, seconds=budget.seconds_left
-        )
+        again = fresh.search_within_allowance(search, states=limit, depth=depth, seconds=budget.seconds_left)
         is_finished = again.stop in ("exhausted", "depth")
         stored = StoredSearch(search, sum(again.stored))
         mode = mode if is_finished or mode == "all" else "sample"

@@ -23,7 +23,6 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param, list_annotated_values
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
-from dscheck.checker.rules.audits.allowance import search_within
 from dscheck.checker.rules.networks import Queue
 from dscheck.checker.rules.slot import Slot, State, number_at
 from dscheck.checker.rules.slot_table import Slots
@@ -118,7 +117,7 @@ def _search_first_steps(original: System, subjects: Collection[Subject]) -> dict
     system = System(original.model, properties=())
     search = Search(system.rules, system, system.initial)
     system.allowance = original.allowance
-    stored = sum(search_within(system.allowance.total, system, search, states=_MAX_SEARCHED_STATES).stored)
+    stored = sum(system.search_within_allowance(search, states=_MAX_SEARCHED_STATES).stored)
     excluded_values = [value for value in _iter_excluded_values(system) if value.subject in subjects]
     return _describe_first_steps(system, search, stored, excluded_values)
 
