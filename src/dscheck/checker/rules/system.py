@@ -266,7 +266,7 @@ class System(CompiledModel):
                 if self._local_steps is not None and tree in self._local_steps.trees:
                     self._local_steps.learn(tree, state)
                 elif tree not in self.retired:  # it may be since an earlier part of this round
-                    self.learn_tree(tree, state, picks)
+                    self._learn_tree(tree, state, picks)
             if self._unsplit is not None:
                 for tree, state, _ in reversed(misses):
                     self._split_if_costly(tree, state, self._unsplit)
@@ -274,7 +274,7 @@ class System(CompiledModel):
                 self._check_split_orders()
             self._update_permutations()
 
-    def learn_tree(self, tree: int, state: list[int], picks: list[int]) -> None:
+    def _learn_tree(self, tree: int, state: list[int], picks: list[int]) -> None:
         """Add the footprints of one method in one state, and offer them to the audits."""
         self.identity_audit.sample(tree, state)
         with self.profiler.tally_of(self.instances[tree]) as tally:
@@ -409,7 +409,7 @@ class System(CompiledModel):
         """Make all later searches merge local steps. An earlier search must not be used any more."""
         from dscheck.checker.rules.reduction.local_steps import LocalSteps, list_process_steps
 
-        self._local_steps = LocalSteps(self)
+        self._local_steps = LocalSteps(self, self._learn_tree)
         for step, place in list(list_process_steps(self)):
             tree, instance = self.rules.add_local_tree(step), self.instances[step]
             name = f"local steps of {instance.name}"

@@ -15,7 +15,7 @@ first access that is not private. docs/design/model-checker.md#local-steps has t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
 from operator import countOf
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import ProcessPlace
     from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.notation.run import Place
+    from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.runs.footprint import Footprint
-    from dscheck.checker.rules.system import System
 
 
-def list_process_steps(system: System) -> Iterator[tuple[int, ProcessPlace]]:
+def list_process_steps(system: CompiledModel) -> Iterator[tuple[int, ProcessPlace]]:
     """Yield the tree that resumes each instance of a process from an unnamed pause, with its variable."""
     places = system.model.layout.processes.places
     for tree in system.trees("action"):
@@ -54,7 +54,11 @@ def list_process_steps(system: System) -> Iterator[tuple[int, ProcessPlace]]:
 class LocalSteps:
     """Answers the engine's queries for the trees of local steps."""
 
-    def __init__(self, system: System) -> None:
+    def __init__(
+        self, system: CompiledModel, learn_tree: Callable[[int, list[int], list[int]], None]
+    ) -> None:
+        """`learn_tree` answers a query for an ordinary tree, given a state and picks."""
+        self._learn_tree = learn_tree
         self._system, self._layout, self._slots = system, system.model.layout, system.encoding.slots
         self.trees: dict[int, tuple[int, ProcessPlace]] = {}
         """For each tree of local steps: that of all steps of its process, and the process's variable."""
@@ -100,7 +104,7 @@ class LocalSteps:
         The step's own tree gets the footprint too, since audits and traces know only that one.
         """
         if (picks := self._system.rules.find_gap(step, state)) is not None:
-            self._system.learn_tree(step, state, picks)
+            self._learn_tree(step, state, picks)
         observations: dict[int, Observation] = {}
         observe = observe_state(state)
 

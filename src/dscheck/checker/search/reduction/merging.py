@@ -1,8 +1,8 @@
 """Decides whether a search merges local steps (rules/reduction/local_steps.py).
 
 With `merge_steps="auto"`, a model with remote calls starts unmerged, and starts again after
-`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace. A search
-with a checkpoint does not start again, since that would discard what an earlier release has stored.
+`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace.
+A search with a checkpoint does not start again, since that would discard what an earlier release has stored.
 """
 
 from __future__ import annotations
