@@ -6,7 +6,19 @@ import pytest
 
 from dscheck import Model, Node, Verdict, always, budget, explore, param, process, var
 from dscheck.checker.notation.precision import Precision, with_precision
-from dscheck.services import SQS, Beanstalkd, CommitFailed, Kafka, Log, Queue, RabbitMQ, SQSFifo
+from dscheck.services import (
+    SQS,
+    Beanstalkd,
+    CommitFailed,
+    Etcd,
+    Kafka,
+    Log,
+    Queue,
+    RabbitMQ,
+    Redis,
+    SQSFifo,
+    Store,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -74,6 +86,24 @@ class Stream(Design):
         return self.is_done or self.log.lag("g") == 1 or self.service is Kafka
 
 
+class Leases(Design):
+    """Each worker updates a key of its own name."""
+
+    def setup(self):
+        self.store = self.make_service()
+        self.store.is_durable = True
+
+    @process
+    async def work(self, w: Worker):
+        with suppress(TimeoutError):
+            version = await self.store.put_versioned(w.name, 1)
+            await self.store.put(w.name, 2, if_version=version)
+
+    @always
+    def has_known_values(self):
+        return all(value in (1, 2) for value in self.store.data.values())
+
+
 def count(model, **options):
     result = explore(model, audit="none", auto_walks=False, **options)
     assert result.verdict is Verdict.HOLDS
@@ -89,6 +119,9 @@ RELEASED_COUNTS = [
     (Stream, Log, {"losses": 1}, (704, 1778)),
     (Stream, Log, {"size": 3, "partitions": 2}, (4264, 24438)),
     (Stream, Kafka, {"crashes": 1}, (612, 1972)),
+    (Leases, Store, {"size": 3}, (216, 540)),
+    (Leases, Etcd, {"losses": 1}, (296, 590)),
+    (Leases, Redis, {"losses": 1}, (471, 1042)),
 ]
 
 

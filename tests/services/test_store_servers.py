@@ -133,7 +133,7 @@ class IncrementDropsTtl(Scheduled):
 class RestartsVersions(Scheduled):
     def delete(self, key, **conditions):
         is_deleted = super().delete(key, **conditions)
-        self._new_versions = tuple(other for other in self._new_versions if other != key)
+        self._drop_new_versions(key)
         return is_deleted
 
 

@@ -13,6 +13,7 @@ class Replica(NamedTuple):
     pairs: Pairs
     expiring: tuple[str, ...]
     new_versions: tuple[str, ...]
+    """Each key, as often as its version has grown; sorted."""
 
 
 class DynamoDB(SpecificStore, Retrying):
@@ -37,9 +38,12 @@ class DynamoDB(SpecificStore, Retrying):
     def get_versioned(self, key: str, *, consistent: bool = False) -> tuple[Any, Any]:
         """Return a value and its version."""
         self._check_key(key)
-        replica: Any = self._choose_replica(consistent) or self._build_replica_snapshot()
-        value = dict(replica.pairs).get(key)
-        return value, 0 if value is None else 1 + replica.new_versions.count(key)
+        replica: Any = self._choose_replica(consistent)
+        if replica is None:
+            value, increases = self.data.get(key), self._new_versions.get(key, 0)
+        else:
+            value, increases = dict(replica.pairs).get(key), replica.new_versions.count(key)
+        return value, 0 if value is None else 1 + increases
 
     def put(self, key: str, value: Any, *, if_version: Any = Condition.ANY, **options: Any) -> bool:  # type: ignore[override]
         """Write if all conditions hold, and return whether they did."""
@@ -56,7 +60,8 @@ class DynamoDB(SpecificStore, Retrying):
         return super().put_versioned(key, value, **{"if_version": self.version(key), **options})
 
     def _build_replica_snapshot(self) -> Any:
-        return Replica(*super()._build_replica_snapshot(), self._new_versions)
+        keys = tuple(key for key in sorted(self._new_versions) for _ in range(self._new_versions[key]))
+        return Replica(*super()._build_replica_snapshot(), keys)
 
     def _reveal_version(self, key: str) -> Any:
         return self.version(key)

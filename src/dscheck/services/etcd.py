@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from dscheck import ModelError, Usage, simplification, var
+from dscheck.checker.notation.variables import unordered
 from dscheck.services.store import SpecificStore, Store
 
 
@@ -24,8 +25,8 @@ class Etcd(SpecificStore):
     compares: Literal["mod_revision", "version"] = "mod_revision"
 
     _last_revision: int = var(1)
-    _revisions: tuple[tuple[str, int], ...] = var(())
-    """Each key whose latest write has a number, with that number; sorted."""
+    _revisions: dict[str, int] = unordered(var({}))
+    """The number of each key's latest write, if it has one."""
     _unnumbered: tuple[str, ...] = var(())
     """The other keys that were written, in the order of their latest writes."""
 
@@ -38,20 +39,20 @@ class Etcd(SpecificStore):
             return super().version(key)
         if key in self._unnumbered:
             return self._last_revision + 1 + self._unnumbered.index(key)
-        return dict(self._revisions).get(key, 1)
+        return self._revisions.get(key, 1)
 
     def _reveal_version(self, key: str) -> Any:
         if key in self._unnumbered:
             count = self._unnumbered.index(key) + 1
             numbered = [(other, self.version(other)) for other in self._unnumbered[:count]]
-            self._revisions = tuple(sorted((*self._revisions, *numbered)))
+            self._revisions.update(numbered)
             self._unnumbered = self._unnumbered[count:]
             self._last_revision += count
         return self.version(key)
 
     def _write(self, key: str, value: Any) -> None:
         if not self._counts_writes():
-            self._revisions = tuple(pair for pair in self._revisions if pair[0] != key)
+            self._revisions.pop(key, None)
             others = tuple(other for other in self._unnumbered if other != key)
             self._unnumbered = others if value is None else (*others, key)
         elif value is None:

@@ -24,6 +24,7 @@ from dscheck import (
 )
 from dscheck.checker.notation.marks import REMOTE, list_remote_methods
 from dscheck.checker.notation.processes.calls import PendingCall
+from dscheck.checker.notation.variables import unordered
 
 P = ParamSpec("P")
 S = TypeVar("S", bound="Store")
@@ -121,9 +122,8 @@ class Store(Node):
     expiring: set[str] = var(set())
     """The keys that have a TTL."""
 
-    # Tuples and sets are searched faster than dicts, whose order of keys needs an audit.
-    _new_versions: tuple[str, ...] = var(())
-    """Each key, as often as its version has grown; sorted."""
+    _new_versions: dict[str, int] = unordered(var({}))
+    """How often each key's version has grown, if it has."""
     _revealed: set[str] = var(set())
     """The keys whose current version has been read. Only these need a new one at their next write."""
     _renewed: set[str] = var(set())
@@ -226,7 +226,7 @@ class Store(Node):
             raise ModelError(f"{self}.versions is {self.versions!r}; set it to one of {_PRODUCTS}")
         if key not in self.data and self.versions != "redis":
             return 0
-        return ETag(self.data[key]) if self.versions == "s3" else 1 + self._new_versions.count(key)
+        return ETag(self.data[key]) if self.versions == "s3" else 1 + self._new_versions.get(key, 0)
 
     def may_expire(self, key: str) -> bool:
         """Return whether this key, which has a TTL, may expire now. By default it always may."""
@@ -308,10 +308,10 @@ class Store(Node):
             self._count_new_version(key)
 
     def _count_new_version(self, key: str) -> None:
-        self._new_versions = tuple(sorted((*self._new_versions, key)))
+        self._new_versions[key] = self._new_versions.get(key, 0) + 1
 
     def _drop_new_versions(self, key: str) -> None:
-        self._new_versions = tuple(other for other in self._new_versions if other != key)
+        self._new_versions.pop(key, None)
 
     def _record_history(self) -> None:
         """Each state is kept once, so that endless writes of a few values have finitely many histories."""
