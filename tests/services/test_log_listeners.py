@@ -174,7 +174,10 @@ class Batching(Model):
 
     @process
     async def load(self, w: Loader):
-        on_revoke = (lambda consumer, _: self.flush(w, consumer)) if self.is_fixed else None
+        async def flush_first(consumer, partitions):
+            await self.flush(w, consumer)
+
+        on_revoke = flush_first if self.is_fixed else None
         consumer = self.log.subscribe(
             "g", auto_commit=False, auto_offset_reset="earliest", on_revoke=on_revoke
         )

@@ -13,7 +13,6 @@ from dscheck import (
     explore,
     param,
     process,
-    remote,
     var,
 )
 from dscheck.services import Redis, WrongType
@@ -108,32 +107,6 @@ def test_a_stored_python_list_is_no_list_of_redis():
 def test_misuse_is_refused(script, advice):
     with pytest.raises(ModelError, match=advice):
         explore(build_model(Redis, script))
-
-
-class OwnLists(Redis):
-    """It was written for a release without lists."""
-
-    ltrim: int = var(0)
-
-    @remote
-    def lrange(self, key):
-        return self.get(key)
-
-    def llen(self, key):
-        return len(self.data.get(key, ()))
-
-    async def lpush(self, key, value):
-        await self.put(key, (value, *(await self.get(key, consistent=True) or ())))
-
-
-def test_a_subclass_keeps_its_own_members_with_the_names_of_commands():
-    async def script(redis):
-        await redis.lpush("jobs", "a")
-        return await redis.lrange("jobs"), redis.llen("jobs"), redis.ltrim
-
-    assert list_results(OwnLists, script, stale_reads=True) == {(("a",), 1, 0)}
-    result = explore(build_model(OwnLists, script, stale_reads=True))
-    assert any("your own @remote methods read no replica" in text for text in result.account.assumptions)
 
 
 class Worker(Node): ...

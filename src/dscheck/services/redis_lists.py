@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final, Literal
 
 from dscheck import ModelError, Usage, called_method, remote, require, simplification
-from dscheck.services.store import SpecificStore, Store, not_inherited
+from dscheck.services.store import SpecificStore, Store
 
 End = Literal["LEFT", "RIGHT"]
 Elements = tuple[Any, ...]
@@ -39,31 +39,26 @@ class RedisLists(SpecificStore):
         """Return a list's elements from left to right, for a property. A process calls `lrange`."""
         return list(self._unwrap_list(key, self.data.get(key)))
 
-    @not_inherited
     @remote
     def lpush(self, name: str, *values: Any) -> int:
         """Add each value at the left, and return the new length."""
         return self._push_elements(name, values, "LEFT")
 
-    @not_inherited
     @remote
     def rpush(self, name: str, *values: Any) -> int:
         """Add each value at the right, and return the new length."""
         return self._push_elements(name, values, "RIGHT")
 
-    @not_inherited
     @remote
     def lpop(self, name: str, count: int | None = None) -> Any:
         """Remove and return the leftmost element, or with `count` a list of them. None if there is none."""
         return self._pop_elements(name, count, "LEFT")
 
-    @not_inherited
     @remote
     def rpop(self, name: str, count: int | None = None) -> Any:
         """Like `lpop`, at the right."""
         return self._pop_elements(name, count, "RIGHT")
 
-    @not_inherited
     @remote
     def blpop(self, keys: str | Sequence[str], timeout: float | None = 0) -> tuple[str, Any] | None:
         """Wait until a list has an element, pop the first such list, and return its key and the element.
@@ -72,19 +67,16 @@ class RedisLists(SpecificStore):
         """
         return self._pop_first_list(keys, timeout, "LEFT")
 
-    @not_inherited
     @remote
     def brpop(self, keys: str | Sequence[str], timeout: float | None = 0) -> tuple[str, Any] | None:
         """Like `blpop`, at the right."""
         return self._pop_first_list(keys, timeout, "RIGHT")
 
-    @not_inherited
     @remote
     def lmove(self, first_list: str, second_list: str, src: End = "LEFT", dest: End = "RIGHT") -> Any:
         """Atomically move an element from the first list to the second, and return it, or None."""
         return self._move_element(first_list, second_list, src, dest)
 
-    @not_inherited
     @remote
     def blmove(
         self, first_list: str, second_list: str, timeout: float, src: End = "LEFT", dest: End = "RIGHT"
@@ -93,20 +85,17 @@ class RedisLists(SpecificStore):
         self._wait_for_list([first_list], timeout)
         return self._move_element(first_list, second_list, src, dest)
 
-    @not_inherited
     @remote
     def rpoplpush(self, src: str, dst: str) -> Any:
         """Like `lmove`, from the right to the left."""
         return self._move_element(src, dst, "RIGHT", "LEFT")
 
-    @not_inherited
     @remote
     def brpoplpush(self, src: str, dst: str, timeout: float | None = 0) -> Any:
         """Like `blmove`, from the right to the left."""
         self._wait_for_list([src], timeout)
         return self._move_element(src, dst, "RIGHT", "LEFT")
 
-    @not_inherited
     @remote
     def lrem(self, name: str, count: int, value: Any) -> int:
         """Remove up to `count` equal elements, and return how many. 0 is all; below 0 starts at the right."""
@@ -117,7 +106,6 @@ class RedisLists(SpecificStore):
             self._write_list(name, tuple(one for index, one in enumerate(elements) if index not in removed))
         return len(removed)
 
-    @not_inherited
     @remote
     def ltrim(self, name: str, start: int, end: int) -> bool:
         """Keep only the elements that `lrange` would return, and return True."""
@@ -125,13 +113,11 @@ class RedisLists(SpecificStore):
             self._write_list(name, _select_range(elements, start, end))
         return True
 
-    @not_inherited
     @Store.replica_read
     def lrange(self, name: str, start: int, end: int, *, consistent: bool = False) -> list[Any]:
         """Return the elements from `start` to `end`, which is included. The index -1 is the last."""
         return list(_select_range(self._read_replica_list(name, consistent), start, end))
 
-    @not_inherited
     @Store.replica_read
     def llen(self, name: str, *, consistent: bool = False) -> int:
         """Return the number of elements."""

@@ -8,7 +8,7 @@ from inspect import isgenerator
 from typing import Any, Final
 
 from dscheck import Node, Steps, choose, must_await
-from dscheck.checker.notation.marks import REMOTE, list_remote_methods
+from dscheck.checker.notation.marks import list_remote_methods
 
 _RETRY: Final = "to repeat the request"
 _GIVE_UP: Final = "to give up"
@@ -30,7 +30,7 @@ class Retrying(Node):
         super().__init_subclass__()
         for name in {method.__name__ for method in list_remote_methods(cls)}:
             method = getattr(cls, name)
-            if hasattr(method, REMOTE) and not name.startswith("_") and not hasattr(method, _SINGLE_ATTEMPT):
+            if method is not None and not name.startswith("_") and not hasattr(method, _SINGLE_ATTEMPT):
                 setattr(cls, name, _add_retries(method))
 
     def _retries_after(self, attempts: int) -> bool:

@@ -22,7 +22,7 @@ from dscheck import (
     var,
     volatile,
 )
-from dscheck.checker.notation.marks import REMOTE, list_remote_methods
+from dscheck.checker.notation.marks import list_remote_methods
 from dscheck.checker.notation.processes.calls import PendingCall
 from dscheck.checker.notation.variables import unordered
 
@@ -32,7 +32,6 @@ T = TypeVar("T")
 Pairs = tuple[tuple[str, Any], ...]
 _PRODUCTS: Final = ("etcd", "kubernetes", "redis", "s3")
 _REPLICA_READ: Final = "_dscheck_replica_read"
-_NOT_INHERITED: Final = "_dscheck_not_inherited"
 
 
 class Condition(Enum):
@@ -61,19 +60,6 @@ class _Event(NamedTuple):
     value: Any
     """None after a delete."""
     version: Any
-
-
-def not_inherited(method: T) -> T:
-    """Mark a @remote method that 0.8.0 lacked, so that a subclass may have its own member of that name.
-
-    Such a member is remote, or a replica read, only if it has that mark itself.
-    """
-    vars(method).update({_NOT_INHERITED: True, REMOTE: _keep})
-    return method
-
-
-def _keep(member: T) -> T:
-    return member
 
 
 class Store(Node):
@@ -452,7 +438,9 @@ class Store(Node):
     def _has_own_methods(self) -> bool:
         """Return whether the user has added a @remote method that is not marked as a read."""
         cls = type(self)
-        own = [method.__name__ for method in list_remote_methods(cls) if not _is_built_in(cls, method)]
+        services = [base for base in cls.__mro__ if base.__module__.startswith(f"{__package__}.")]
+        names = [method.__name__ for method in list_remote_methods(cls)]
+        own = [name for name in names if not any(hasattr(service, name) for service in services)]
         return not all(_is_replica_read(cls, name) for name in own)
 
 
@@ -627,19 +615,7 @@ class Informer(Node):
 
 def _is_replica_read(cls: type, name: str | None) -> bool:
     """An override of such a read is one too."""
-    return name is not None and any(hasattr(one, _REPLICA_READ) for one in _list_definitions(cls, name))
-
-
-def _is_built_in(cls: type, method: Callable[..., Any]) -> bool:
-    """Return whether a method is one of dscheck's, or overrides one."""
-    definitions = [method, *_list_definitions(cls, method.__name__)]
-    return any(str(getattr(one, "__module__", "")).startswith(f"{__package__}.") for one in definitions)
-
-
-def _list_definitions(cls: type, name: str) -> list[Any]:
-    """Return the member of that name, and those that it overrides."""
-    members = [vars(base)[name] for base in cls.__mro__ if name in vars(base)]
-    return members[:1] + [member for member in members[1:] if not hasattr(member, _NOT_INHERITED)]
+    return name is not None and any(hasattr(vars(base).get(name), _REPLICA_READ) for base in cls.__mro__)
 
 
 def _select(data: dict[str, Any], prefix: str) -> Pairs:
