@@ -110,6 +110,9 @@ def claim(taken, item):
     taken.add(item)
     return len(taken) == 1
 
+def each_of(items):
+    yield from items
+
 def iter_pairs(mapping):
     count = 0
     for key in mapping:
@@ -194,6 +197,9 @@ HARMLESS = [
     "return dict((k, v) for k, v in d.items() if v > 1), set(itertools.islice(d, None))",
     "for k in d:\n    if LOG.isEnabledFor(logging.DEBUG):\n        LOG.debug(k)",
     "assert not any(6 // v > 6 for v in d.values())",
+    "return {k: v for k, v in each_of(d.items())}, {k: d[k] for k in filter(None, iter(d))}",
+    "ys = [k for k, v in d.items() if v > 1]\nfor k in ys:\n    e[k] = d.pop(k)\nreturn e",
+    "with suppress(ZeroDivisionError):\n    return min(d), {k: v for k, v in d.items()}",
     "ys = [k for k in d]\nys.sort(reverse=True)\nreturn ys",
     "LOG.debug('%s', d)\nLOG.info(f'{d} {list(d)}')\nlogging.getLogger('quiet').info(d)\nreturn len(d)",
     "for k in d:\n    LOG.debug('%s', k)\n    print(end='', file=sys.stderr)\nreturn 1",
@@ -265,6 +271,9 @@ OBSERVING = [
     "match [d]:\n    case [{**rest}]:\n        return first(rest)",
     "return (lambda **entries: first(entries))(**d)",
     "xs[:] = d\nreturn xs",
+    "ys = list(d.items())\nys += [('a', v) for v in d.values()]\nreturn {k: v for k, v in ys}",
+    "return dict((k, v) for k in d for v in d.values())",
+    "def pairs():\n  for k in d:\n    for v in d.values():\n      yield k, v\nreturn dict(pairs())",
     "try:\n    assert all(WEIGHTS[k] > 1 for k in d)\nexcept AssertionError:\n    return 1",
 ]
 
@@ -283,7 +292,12 @@ _GRAMMAR = {
             "sorted(PAIRS)",
             "local()",
         ),
-        *("itertools.product(DICT, SIZES)", "WEIGHTS.items()"),
+        *(
+            "each_of(PAIRS)",
+            "[('a', v) for k, v in PAIRS]",
+            "itertools.product(DICT, SIZES)",
+            "WEIGHTS.items()",
+        ),
     ],
     "NUMBER": [
         *("v", "v", "v", "1", "n", "t", "len(s)", "len(xs)", "e.get(k, 0)", "WEIGHTS[k]", "6 // (v - 1)"),

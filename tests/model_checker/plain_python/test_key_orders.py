@@ -104,6 +104,14 @@ def test_an_order_is_followed_to_other_holders(route, mode):
 
 
 @pytest.mark.slow
+def test_an_order_is_followed_through_a_fifo_channel():
+    source = write_model("return first(d)", ROUTES[-1]).source
+    source = source.replace("class Replicas(Model):", "class Replicas(Model):\n    network = 'fifo'")
+    with load_model(source) as cls:
+        assert explore(cls()).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "route", [*ROUTES, ("r.held['z'] = dict(r.held)", "r.held['z']")], ids=lambda route: route[0]
 )

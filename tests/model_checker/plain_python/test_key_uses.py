@@ -8,6 +8,7 @@ from typing import NamedTuple
 import pytest
 
 from dscheck._engine import Search
+from dscheck.checker.rules.audits.key_uses.methods import find_free_of_set_order
 from dscheck.checker.rules.audits.key_uses.selection import KeyUses
 from dscheck.checker.rules.system import System
 from model_checker.plain_python.comparison import load_model
@@ -30,6 +31,11 @@ ACTION = """
     def {name}(self):
         require(self.is_asked)
         self.answer = {name}(self.held)
+
+    @action
+    def {name}_of_set(self):
+        require(self.is_asked)
+        self.answer = {name}({{key: self.held[key] for key in set(self.held)}})
 """
 VALUES = ((1, 2, 2), (2, 1, 3))
 
@@ -49,11 +55,16 @@ def write_functions(bodies):
 
 
 @cache
-def analyze(*bodies):
+def analyze(*bodies, of_set=False):
+    """With `of_set`, the dict has the order of a set."""
     actions = "".join(ACTION.format(name=f"use_{index}") for index in range(len(bodies)))
     with load_model(PRELUDE + write_functions(bodies) + MODEL + actions) as cls:
         system = System(cls())
         Search(system.rules, system, system.initial).breadth_first()
+        if of_set:
+            names = [f"use_{index}_of_set" for index in range(len(bodies))]
+            free = find_free_of_set_order(system, names)
+            return [Use(name not in free, name not in free) for name in names]
         found = dict(KeyUses(system)._uses)
     uses = [found[f"use_{index}"] for index in range(len(bodies))]
     return [Use(bool(one.observed), bool(one.observed or one.copies)) for one in uses]
@@ -99,17 +110,15 @@ def test_harmless_code_observes_no_order(body):
 def test_a_use_of_an_order_is_found(body):
     assert run_in_python(body).observes
     assert analyze(*OBSERVING)[OBSERVING.index(body)].observes
-
-
-def list_missed(seeds):
-    bodies = list(map(generate_body, seeds))
-    cases = zip(bodies, map(run_in_python, bodies), analyze(*bodies), strict=True)
-    return [
-        body for body, real, found in cases if real.observes > found.observes or real.copies > found.copies
-    ]
+    assert analyze(*OBSERVING, of_set=True)[OBSERVING.index(body)].observes
 
 
 @pytest.mark.exhaustive
+@pytest.mark.parametrize("of_set", [False, True])
 @pytest.mark.parametrize("first", range(0, 1000, 100))
-def test_no_use_in_generated_code_is_missed(first):
-    assert list_missed(range(first, first + 100)) == []
+def test_no_use_in_generated_code_is_missed(first, of_set):
+    bodies = list(map(generate_body, range(first, first + 100)))
+    for body, found in zip(bodies, analyze(*bodies, of_set=of_set), strict=True):
+        real = run_in_python(body)
+        assert real.observes <= found.observes, body
+        assert real.copies <= found.copies, body

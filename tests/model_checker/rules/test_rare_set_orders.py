@@ -54,7 +54,7 @@ def unpack(served, hosts):
 
 def never_depend(_, hosts):
     listed = list(hosts)
-    return min(listed)
+    return listed[0] and min(listed)
 
 
 def sort_first(_, hosts):

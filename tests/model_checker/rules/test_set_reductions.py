@@ -56,6 +56,17 @@ class ChainsSortedLists(Hosts):
         return next(chain(sorted(self.hosts), "c"))
 
 
+class CountsThroughHelper(Hosts):
+    def list_hosts(self):
+        yield from self.hosts
+
+    def pick(self):
+        total = 0
+        for host in self.list_hosts():
+            total += len(host)
+        return total
+
+
 class CallsMethodInProperty(Hosts):
     def rename(self, host):
         return host.upper()
@@ -234,6 +245,7 @@ class IteratesLoopVariable(Hosts):
     [
         *(UnpacksIntoReduction, ReducesTemporary, UnpacksTuples, UnpacksTuplesOfProperty),
         *(UnpacksGeneratedTuples, ReceivesTuple, CallsMethodInProperty, ChainsSortedLists),
+        CountsThroughHelper,
     ],
 )
 def test_a_discarded_order_is_decided_without_a_sample(model, monkeypatch):

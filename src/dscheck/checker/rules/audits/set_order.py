@@ -445,7 +445,13 @@ def _select_methods(system: System, only: Container[str] | None) -> dict[str, li
         names = [MESSAGES] if kind == "receive" and not isinstance(arguments[-1], Message) else []
         return uses.may_show_order([*list_entry_points(instances), *arguments], names, is_step=kind in STEPS)
 
-    return {name: own for name, own in trees.items() if may_show_order([system.instances[t] for t in own])}
+    names = [name for name, own in trees.items() if may_show_order([system.instances[tree] for tree in own])]
+    if not names:
+        return {}
+    from dscheck.checker.rules.audits.key_uses.methods import find_free_of_set_order  # few models get here
+
+    free = find_free_of_set_order(system, names)
+    return {name: trees[name] for name in names if name not in free}
 
 
 def _list_stored(system: System) -> Iterator[tuple[str, object]]:

@@ -25,6 +25,7 @@ the loops around it. Only if it can reach the model or a node do the method's na
     equivalents.py    lambdas for the functions of `operator`
     containers.py     the methods of containers
     escapes.py        the effects of unknown code
+    methods.py        interprets one method; also for the order of sets
     mentions.py       the variables that a method names
     selection.py      combines the results of all methods
 

@@ -35,10 +35,10 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     unite,
 )
 from dscheck.checker.rules.audits.key_uses.syntax import (
+    count_yields,
     find_bound,
     find_locals,
     find_read_once,
-    is_generator,
     list_body,
 )
 from dscheck.checker.rules.python_functions import Effect, find_behavior
@@ -201,7 +201,7 @@ class Inliner(Expressions):
         scope.constants = {
             name: constants[name] for name in constants.keys() - find_bound(*list_body(definition))
         }
-        if not is_generator(definition) or call.site in self.delegations:
+        if not count_yields(definition) or call.site in self.delegations:
             return self._execute_body(definition, scope)
         with self.heap.creating_iterator(site) as scope.iterator:
             self._execute_body(definition, scope)

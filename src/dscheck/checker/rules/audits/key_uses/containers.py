@@ -131,6 +131,7 @@ def _call_on_set(heap: Heap, receiver: Summary, name: str, call: Call) -> Value:
         case "remove":
             heap.write(receiver, Part.ANY, heap.fail(), Calls(name))
         case "pop":
+            heap.observe(only(receiver))
             heap.write(receiver, Part.ANY, heap.fail(KeyError), Basic.ORDERED)
             return heap.read(receiver)
         case "copy" | "union" | "intersection" | "difference" | "symmetric_difference":

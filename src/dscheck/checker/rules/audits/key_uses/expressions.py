@@ -43,6 +43,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     STR,
     VIEWS,
     Code,
+    Distinct,
     Part,
     Summary,
     Unknown,
@@ -347,7 +348,7 @@ class Expressions(ABC):
             return own
         if name not in members and any(hasattr(one, name) for one in owner.samples if name not in vars(one)):
             return heap.escape(only(owner))
-        return own | (self.bind(owner, member, site) if name in members else heap.fail())
+        return own | (self.bind(owner, member, site) if name in members else heap.fail(AttributeError))
 
     def _read_static(self, owner: Summary, name: str, site: Hashable) -> Value:
         code = owner.constant
@@ -408,7 +409,7 @@ class Expressions(ABC):
         heap.observe(only(container))
         if isinstance(part, int) and part < (container.length or 0):
             return heap.read(container, part)
-        heap.fail()
+        heap.fail(TypeError, ValueError, IndexError)
         items = heap.iterate(only(container))
         if not isinstance(node.slice, ast.Slice):
             return items
@@ -465,7 +466,7 @@ class Expressions(ABC):
                 values = heap.get(source)
             else:
                 keys, values = self.unpack(keys, 2)
-                if source.cls is not ItemsView:  # of two pairs with one key, the last wins
+                if heap.find_distinct(only(source)) is not Distinct.FIRST:  # of equal keys, the last wins
                     heap.observe(only(source))
             heap.add(target, Part.ANY, values)
             heap.note_insertion(target, keys, heap.find_orders(only(source)))
@@ -500,7 +501,7 @@ class Expressions(ABC):
         heap = self.heap
         fitting = frozenset(one for one in value if one.length == count)
         if fitting != value:
-            heap.fail()
+            heap.fail(ValueError)
         if count > 1:
             heap.observe(value)
         items = heap.iterate(value - fitting)
@@ -593,11 +594,11 @@ class Expressions(ABC):
         if left == STR and isinstance(operator, ast.Mod):
             return self.format(right, site) | heap.fail()
         if both & NONE and not left & STR:
-            heap.fail()
+            heap.fail(TypeError)
             both -= NONE
         if both <= NUMBERS:
             if not isinstance(operator, ast.Add | ast.Sub | ast.Mult):
-                heap.fail()
+                heap.fail(ArithmeticError, TypeError, ValueError)
             if isinstance(operator, ast.BitAnd | ast.BitOr | ast.BitXor):
                 return both
             return INT if both <= INTEGERS and not isinstance(operator, ast.Div | ast.Pow) else NUMBERS

@@ -33,10 +33,12 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     INT,
     NOTHING,
     NUMBERS,
+    SET_ORDER,
     SETS,
     STR,
     VIEWS,
     Code,
+    Distinct,
     Frame,
     Part,
     Parts,
@@ -62,8 +64,9 @@ _USUAL_ERRORS: Final = (
 
 
 class Heap:
-    def __init__(self, stored: Stored) -> None:
-        self.stored = stored
+    def __init__(self, stored: Stored, *, orders_sets: bool = False) -> None:
+        """With `orders_sets`, the order of any set counts too."""
+        self.stored, self._orders_sets = stored, orders_sets
         self.observed: set[str] = set()
         self.growth = self._access_count = 0
         self.frame = Summary(Frame)
@@ -89,6 +92,8 @@ class Heap:
         self._added: defaultdict[Summary, Parts] = defaultdict(dict)
         self._orders: defaultdict[Hashable, set[str]] = defaultdict(set)
         """By the summary of a container, or by a frame and the name of a local."""
+        self._distinct: defaultdict[Summary, set[Distinct]] = defaultdict(set)
+        """For a sequence or iterator: what is distinct in each way to fill it."""
         self._lazy_codes: defaultdict[Summary, LazyCode] = defaultdict(LazyCode)
         self._used_by_iterators: set[Summary] = set()
 
@@ -101,9 +106,17 @@ class Heap:
             loop.created.add(summary)
         return summary
 
-    def collect(self, site: Hashable, cls: type, items: Value, orders: Iterable[str] = ()) -> Value:
+    def collect(
+        self,
+        site: Hashable,
+        cls: type,
+        items: Value,
+        orders: Iterable[str] = (),
+        distinct: Distinct = Distinct.NOTHING,
+    ) -> Value:
         """Return a new container or iterator."""
         self.add(summary := self.create(site, cls), Part.ANY, items)
+        self.note_distinct(summary, distinct)
         if cls in SETS:
             self.compare(items)
         self.add_orders(summary, orders)
@@ -181,6 +194,8 @@ class Heap:
         is_constant = summary.samples and not (summary.labels or issubclass(summary.cls, Model | Node))
         if is_constant or summary.cls in (Code, Unknown):
             self.escape(only(summary) | value)
+        if summary.is_sequence:
+            self.note_distinct(summary, Distinct.NOTHING)
         self._note(summary, Access(part, mode, True), key)
         self.add(summary, part, value)
 
@@ -207,6 +222,18 @@ class Heap:
         self.add(summary, Part.KEYS, keys)
         running = (loop.orders for loop in self.loops if loop.is_shared(summary))
         self.add_orders(summary, set(orders).union(*running))
+
+    def note_distinct(self, summary: Summary, distinct: Distinct) -> None:
+        self.include(self._distinct[summary], [distinct])
+
+    def find_distinct(self, iterable: Value) -> Distinct:
+        found: set[Distinct] = set()
+        for summary in iterable:
+            if summary.cls in (*DICTS, *SETS, KeysView, ItemsView):
+                found.add(Distinct.FIRST if summary.cls is ItemsView else Distinct.ITEM)
+            else:
+                found |= self._distinct.get(summary) or {Distinct.NOTHING}
+        return found.pop() if len(found) == 1 else Distinct.NOTHING
 
     def note_removal(self, summary: Summary) -> None:
         self.include(self.shrunk, [summary])
@@ -247,7 +274,7 @@ class Heap:
             return self.summarize(summary, summary.constant)
         if cls in (Code, Unknown) or issubclass(cls, Enum):
             return self.escape(only(summary))
-        return self.fail()
+        return self.fail(TypeError)
 
     def walk(self, value: Value) -> Iterator[Summary]:
         """Read and yield all that `==` would compare."""
@@ -278,6 +305,8 @@ class Heap:
             orders.update(self._orders.get(summary, ()))
             if summary.cls in DICTS and summary.cls is not OrderedDict:
                 orders |= summary.labels
+            elif summary.cls in SETS and self._orders_sets:
+                orders.add(SET_ORDER)
             elif summary.cls is Unknown:
                 orders.update(summary.labels, self._orders.get(self.unknown, ()))
         return orders
@@ -420,6 +449,8 @@ class Heap:
     def escape(self, value: Value) -> Value:
         """Note that unknown code runs here, and gets a value. Return its result; see escapes.py."""
         self.include(self.escaped, value)
+        if self._orders_sets:  # it may have its own sets
+            self.observed.add(SET_ORDER)
         self.add_orders(self.unknown, set().union(*(loop.orders for loop in self.loops)))
         self.leave_loops(Exit.ORDERED)
         self.fail(BaseException)

@@ -11,7 +11,7 @@ import logging
 import math
 from abc import ABCMeta
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, ItemsView, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext, suppress
 from copy import copy, deepcopy
 from dataclasses import MISSING, fields, is_dataclass, replace
@@ -56,13 +56,13 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     NOTHING,
     NUMBERS,
     STR,
+    Distinct,
     Part,
     Summary,
     UnboundedUseError,
     Unknown,
     UnknownUseError,
     Value,
-    are_all,
     are_classes,
     has_unknown,
     is_record_class,
@@ -70,6 +70,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     select_iterators,
     unite,
 )
+from dscheck.common.errors import ModelError
 
 _REPLACE_IN_TUPLE: Final = vars(Access)["_replace"].__code__
 """All named tuples share this code."""
@@ -175,7 +176,7 @@ def _measure(code: Expressions, function: Any, call: Call) -> Value:
     if function in (at, Model.is_majority) and has_unknown(given):
         raise UnknownUseError
     if function is len and not all(hasattr(one.cls, "__len__") for one in given):
-        code.heap.fail()
+        code.heap.fail(TypeError)
     return INT if function is len else BOOL
 
 
@@ -210,7 +211,7 @@ def _sum(code: Expressions, _: Any, call: Call) -> Value:
     if not terms <= NUMBERS | NONE:
         raise UnknownUseError
     if not terms <= NUMBERS:
-        heap.fail()
+        heap.fail(TypeError)
     if terms & ATOMS[float]:  # rounding depends on the order
         heap.observe(iterable)
         return NUMBERS
@@ -230,6 +231,7 @@ def _reduce(code: Expressions, function: Any, call: Call) -> Value:
     with heap.creating_iterator(call.site) as results:
         items = heap.iterate(iterable)
         heap.add(results, Part.ANY, items | unite(start))
+        heap.note_distinct(results, Distinct.NOTHING)
         step = Call((call.site, function), [heap.get(results), items])
         heap.add(results, Part.ANY, code.call(combine, step))
     totals = heap.get(results)
@@ -262,8 +264,10 @@ def _sort(code: Expressions, function: Any, call: Call) -> Value:
     heap, given = code.heap, unite(call.arguments)
     iterable = given if len(call.arguments) == 1 else heap.collect(call.site, tuple, given)
     heap.read_size(call.keywords.get("reverse", NOTHING))
+    if function is not sorted and iterable is given and "default" not in call.keywords:
+        heap.fail(ValueError)  # it is empty in every order
     ranks = items = heap.iterate(iterable)
-    has_ties = False
+    has_ties, are_pairs = False, heap.find_distinct(iterable) is Distinct.FIRST
     if key := call.keywords.get("key", NOTHING) - NONE:
         with heap.running(Loop(orders=heap.find_orders(iterable))) as loop:
             ranks = code.call(key, Call((call.site, "key"), [items]))
@@ -272,15 +276,14 @@ def _sort(code: Expressions, function: Any, call: Call) -> Value:
         for summary, accesses in loop.accesses.items():
             if any(access.is_write for access in accesses):
                 heap.note_change_between_items(summary, iterable)
-        has_ties = not all(_keeps_item(one.constant, are_pairs=are_all(iterable, ItemsView)) for one in key)
-    elif are_all(iterable, ItemsView):  # the keys differ, so no values are compared
+        has_ties = not all(_keeps_item(one.constant, are_pairs=are_pairs) for one in key)
+    elif are_pairs:  # the keys differ, so no values are compared
         ranks = unite(heap.get(pair, 0) for pair in items)
     heap.compare(ranks | items)
     if has_ties or not heap.is_totally_ordered(ranks - NONE):  # a None raises in every order
         heap.observe(iterable)
-    may_be_empty = function is not sorted and iterable is given and "default" not in call.keywords
-    if may_be_empty or not heap.is_totally_ordered(ranks):
-        heap.fail()
+    if not heap.is_totally_ordered(ranks):
+        heap.fail(TypeError)
     if function is sorted:
         return heap.collect(call.site, list, items)
     return items | call.keywords.get("default", NOTHING)
@@ -308,7 +311,9 @@ def _collect(code: Expressions, function: Any, call: Call) -> Value:
     if len(call.arguments) > 1:
         raise UnknownUseError
     heap, given = code.heap, unite(call.arguments)
-    return heap.collect(call.site, function, heap.iterate(given), heap.find_orders(given))
+    return heap.collect(
+        call.site, function, heap.iterate(given), heap.find_orders(given), heap.find_distinct(given)
+    )
 
 
 def _chain(code: Expressions, function: Any, call: Call) -> Value:
@@ -322,6 +327,8 @@ def _chain(code: Expressions, function: Any, call: Call) -> Value:
             sources = heap.iterate(sources)
         heap.add(result, Part.ANY, heap.iterate(sources))
         heap.add_orders(result, heap.find_orders(sources))
+        is_single = len(call.arguments) == 1 and function != chain.from_iterable
+        heap.note_distinct(result, heap.find_distinct(sources) if is_single else Distinct.NOTHING)
     return only(result)
 
 
@@ -371,9 +378,10 @@ def _pair_up(code: Expressions, function: Any, call: Call) -> Value:
         else:
             rows = heap.collect(call.site, tuple, unite(columns))
         heap.add(result, Part.ANY, rows)
+        heap.note_distinct(result, Distinct.NOTHING)
         if "strict" in call.keywords:
             heap.fail(ValueError)
-    heap.fail()
+    heap.fail(TypeError, ValueError)
     if function in (product, permutations):
         heap.add_orders(result, heap.find_orders(unite(iterables)))
     else:
@@ -401,6 +409,7 @@ def _apply_to_items(code: Expressions, function: Any, call: Call) -> Value:
             heap.read_size(results | columns[0])
         heap.add(result, Part.ANY, columns[0] if is_filter else results)
         heap.add_orders(result, loop.orders)
+        heap.note_distinct(result, heap.find_distinct(sources) if is_filter else Distinct.NOTHING)
         if StopIteration in loop.raised:  # it ends the iterator
             loop.exits.add(Exit.ORDERED)
     return only(result)
@@ -540,7 +549,9 @@ def _send(code: Expressions, _: Any, call: Call) -> Value:
         if getattr(sender.cls, name, None) is not vars(Node)[name]:
             raise UnknownUseError
     mode = Basic.ORDERED if heap.stored.layout.model.network == "fifo" else Calls("add")
-    heap.write(heap.network, Part.ANY, call.arguments[-1] | heap.fail(), mode)
+    heap.write(
+        heap.network, Part.ANY, call.arguments[-1] | heap.fail(TypeError, AttributeError, ModelError), mode
+    )
     heap.note_insertion(heap.network)
     heap.compare(call.arguments[-1])
     return NONE

@@ -18,7 +18,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from dscheck.checker.notation.constants import VariableOwner
-from dscheck.checker.rules.audits.key_uses.summaries import Frame, Part, Summary, Value
+from dscheck.checker.rules.audits.key_uses.summaries import Distinct, Frame, Part, Summary, Value
 
 
 class Basic(Enum):
@@ -77,6 +77,8 @@ class Loop:
     orders: set[str] = field(default_factory=set)
     key: str | None = None
     """The local that has another key of a dict in each iteration."""
+    pair: str | None = None
+    """The local that has a tuple with such a key as its first part."""
     source: str = ""
     """The text of that dict's expression."""
     created: set[Summary] = field(default_factory=set)
@@ -93,6 +95,22 @@ class Loop:
 
     def is_key(self, frame: Summary, node: ast.expr | None) -> bool:
         return frame is self.frame and isinstance(node, ast.Name) and node.id == self.key
+
+    def forget(self, names: frozenset[str]) -> None:
+        """Note that its body assigns these locals."""
+        if self.key in names:
+            self.key = None
+        if self.pair in names:
+            self.pair = None
+
+    def find_distinct(self, item: ast.expr | None) -> Distinct:
+        """Return what differs between the values of an expression in two iterations."""
+        match item:
+            case ast.Name(self.key):
+                return Distinct.ITEM
+            case ast.Name(self.pair) | ast.Tuple([ast.Name(self.key), *_]):
+                return Distinct.FIRST
+        return Distinct.NOTHING
 
     def is_invariant(self, frame: Summary, node: ast.expr) -> bool:
         """Return whether all iterations get the same value, provided that none changes what it reads."""

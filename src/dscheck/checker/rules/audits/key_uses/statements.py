@@ -6,7 +6,7 @@ import ast
 import inspect
 import sys
 from collections import Counter
-from collections.abc import Callable, Hashable, ItemsView, Iterator, KeysView, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from types import FunctionType, MethodType
@@ -36,12 +36,12 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     LISTS,
     NONE,
     NOTHING,
+    Distinct,
     Frame,
     Part,
     Summary,
     UnboundedUseError,
     Value,
-    are_all,
     are_classes,
     has_unknown,
     only,
@@ -49,7 +49,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     unite,
 )
 from dscheck.checker.rules.audits.key_uses.syntax import (
-    as_dict_comprehension,
+    count_yields,
     find_bound,
     find_read_once,
     list_decisive,
@@ -97,10 +97,6 @@ class Interpreter(Inliner):
                 items, ast.Starred
             ):
                 return self._test_items(node, items, is_all=self.is_one(function, all))
-            case ast.Call(function, [pairs], []) if (entries := as_dict_comprehension(pairs)) and self.is_one(
-                function, dict
-            ):
-                return self.evaluate(entries)
             case ast.Call():
                 return self.evaluate_call(node)
             case ast.ListComp() | ast.SetComp() | ast.DictComp():
@@ -174,6 +170,7 @@ class Interpreter(Inliner):
         heap = self.heap
         items = self.evaluate(node.value) if node.value else NONE
         sent = heap.escape(NOTHING) if iterator in heap.escaped else NONE
+        heap.note_distinct(iterator, self._find_yielded_distinct(node, items))
         if isinstance(node, ast.YieldFrom):
             heap.note_insertion(iterator, orders=heap.find_orders(items))
             items, sent = heap.iterate(items), only(heap.unknown)  # what a generator returns has escaped
@@ -187,6 +184,14 @@ class Interpreter(Inliner):
             if loop.frame is self.scope.frame and any(map(loop.is_shared, own)):
                 loop.exits.add(Exit.ORDERED)
         return sent
+
+    def _find_yielded_distinct(self, node: ast.Yield | ast.YieldFrom, value: Value) -> Distinct:
+        assert self.scope.definition is not None
+        loops = [loop for loop in self.heap.loops if loop.frame is self.scope.frame]
+        expected = 1 if isinstance(node, ast.Yield) else 0
+        if count_yields(self.scope.definition) > 1 or len(loops) != expected:
+            return Distinct.NOTHING
+        return loops[0].find_distinct(node.value) if loops else self.heap.find_distinct(value)
 
     # -- statements
 
@@ -323,7 +328,7 @@ class Interpreter(Inliner):
                 isinstance(one, ast.Starred) for one in targets
             ):
                 self.heap.observe(value)
-                items = self.heap.iterate(value) | self.heap.fail()
+                items = self.heap.iterate(value) | self.heap.fail(ValueError)
                 for one in targets:
                     if isinstance(one, ast.Starred):
                         self.assign(one.value, self.heap.collect(one, list, items))
@@ -377,7 +382,7 @@ class Interpreter(Inliner):
                 heap.write(container, Part.ANY, heap.iterate(value), Basic.ORDERED)
             elif container.is_container:
                 heap.write(container, select_part(container, target.slice), value, mode, target.slice)
-        heap.fail()
+        heap.fail(TypeError, ValueError, LookupError, ModelError)
 
     def _update(self, node: ast.AugAssign) -> None:
         target, operand = node.target, self.evaluate(node.value)
@@ -421,7 +426,7 @@ class Interpreter(Inliner):
             self._skip(target)
             return
         self.heap.compare(keys := self.evaluate(target.slice))
-        self.heap.fail()
+        self.heap.fail(TypeError, ValueError, LookupError, ModelError)
         for container in self.evaluate(target.value):
             if has_unknown(only(container)):
                 self.heap.escape(keys)
@@ -438,8 +443,7 @@ class Interpreter(Inliner):
         with self.heap.running(Loop(self.scope.frame, bound)) as loop:
             if isinstance(node, ast.For):
                 self.assign(node.target, self._start_loop(loop, node.iter, node.target))
-                if loop.key in find_bound(*node.body):
-                    loop.key = None
+                loop.forget(find_bound(*node.body))
             else:
                 self.test(node.test)
                 self.heap.leave_loops(Exit.FAILURE)  # it may not end
@@ -463,10 +467,12 @@ class Interpreter(Inliner):
             for container in heap.resolve_views(value) if source is iterable else NOTHING:
                 loop.accesses[container].add(Access(Part.ANY, Basic.OWN_KEY, False))
         heap.start_iterations(loop, value, items.union(*self.scope.current.values()))
-        match target:
-            case ast.Name(name) if are_all(value, dict, KeysView):
+        match target, heap.find_distinct(value):
+            case ast.Name(name), Distinct.ITEM:
                 loop.key = name
-            case ast.Tuple([ast.Name(name), other]) if are_all(value, ItemsView):
+            case ast.Name(name), Distinct.FIRST:
+                loop.pair = name
+            case ast.Tuple([ast.Name(name), other]), Distinct.FIRST:
                 loop.key = None if name in find_bound(other) else name
         if loop.is_invariant(self.scope.frame, source):
             loop.source = ast.dump(source)
@@ -486,8 +492,7 @@ class Interpreter(Inliner):
         heap, (generator, *inner) = self.heap, generators
         with heap.running(Loop(self.scope.frame, names | find_bound(node))) as loop:
             items = self._start_loop(loop, generator.iter, generator.target)
-            if loop.key in find_bound(*(one.target for one in inner)):
-                loop.key = None
+            loop.forget(find_bound(*(one.target for one in inner)))
             self.scope.names = names
             self.assign(generator.target, items)
             for condition in generator.ifs:
@@ -501,6 +506,8 @@ class Interpreter(Inliner):
             else:
                 heap.add(result, Part.ANY, item := self.evaluate(node.elt))
                 heap.note_insertion(result)
+                is_single = len(node.generators) == 1
+                heap.note_distinct(result, loop.find_distinct(node.elt) if is_single else Distinct.NOTHING)
                 if result.cls is set:
                     heap.hash(item)
 

@@ -44,6 +44,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
 )
 from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.filters.operands import is_plain
+from dscheck.checker.rules.networks import Queue
 from dscheck.common.annotations import list_attributes
 
 _IMITATED: Final[dict[type, type]] = {
@@ -81,6 +82,7 @@ class Stored:
         self.reached_labels: dict[Summary, set[str]] = {}
         """A cache for escapes.py."""
         self._list_values = cache(lambda place: list(self._slots[place].cover_values().values()))
+        self.list_packed = cache(self._list_packed)
         self.list_parts = cache(self._list_parts)
         self.list_members = cache(list_class_members)
         self.read_variable = cache(self._read_variable)
@@ -107,7 +109,7 @@ class Stored:
         """The messages that are members of sets or keys of dicts, in variables or in the network."""
         return [place.key for place in self._slots if isinstance(place.key, Message)]
 
-    def list_packed(self, label: str) -> list[Packed]:
+    def _list_packed(self, label: str) -> list[Packed]:
         """Return the values of a variable or message class that have a dict with several keys."""
         values = [self._list_values(place) for place in self._places.get(label, ())]
         messages = [one._packed for one in (*self.sent, *self.members) if type(one).__name__ == label]
@@ -256,7 +258,7 @@ class Stored:
 
 def _flatten(values: Iterable[Any]) -> Iterator[Any]:
     for value in values:
-        if type(value) in (list, tuple, Items):
+        if type(value) in (list, tuple, Items, Queue):
             yield from _flatten(value)
         else:
             yield value

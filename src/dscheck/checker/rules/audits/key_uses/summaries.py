@@ -18,6 +18,10 @@ LISTS: Final = (list, deque)
 VIEWS: Final = (KeysView, ValuesView, ItemsView)
 
 
+SET_ORDER: Final = "the order of a set"
+"""The label of all sets."""
+
+
 class UnknownUseError(Exception):
     """The analysis has no rule for a call. Its arguments then escape."""
 
@@ -34,6 +38,15 @@ class Part(Enum):
     KEYS = auto()
     SOURCE = auto()
     """The dict of a view, the receiver of a method, or the result of a call."""
+
+
+class Distinct(Enum):
+    """What differs between any two items of an iterable, and so can serve as a key."""
+
+    NOTHING = auto()
+    ITEM = auto()
+    FIRST = auto()
+    """The first part of each item, which is a tuple."""
 
 
 class Code:

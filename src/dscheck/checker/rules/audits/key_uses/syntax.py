@@ -29,8 +29,8 @@ def find_locals(definition: Function) -> frozenset[str]:
 
 
 @lru_cache(maxsize=1024)
-def is_generator(definition: Function) -> bool:
-    return any(isinstance(node, ast.Yield | ast.YieldFrom) for node in walk_scope(list_body(definition)))
+def count_yields(definition: Function) -> int:
+    return sum(isinstance(node, ast.Yield | ast.YieldFrom) for node in walk_scope(list_body(definition)))
 
 
 @lru_cache(maxsize=1024)
@@ -99,15 +99,3 @@ def list_decisive(test: ast.expr, wanted: bool) -> Iterator[tuple[ast.expr, bool
                 yield from list_decisive(operand, wanted)
         case _:
             yield test, wanted
-
-
-@lru_cache(maxsize=1024)
-def as_dict_comprehension(pairs: ast.expr) -> ast.DictComp | None:
-    """Return the comprehension that does the same as ``dict(pairs)``."""
-    match pairs:
-        case ast.GeneratorExp(ast.Tuple([key, value]), clauses) | ast.ListComp(
-            ast.Tuple([key, value]), clauses
-        ):
-            is_starred = isinstance(key, ast.Starred) or isinstance(value, ast.Starred)
-            return None if is_starred else ast.DictComp(key, value, clauses)
-    return None
