@@ -120,7 +120,8 @@ class KeyUses:
                 used.add(label)
                 if mentions is None or name in mentions.listed or self._has_other_dicts(label):
                     listed.add(label)
-        guessed = {one for one in listed if mentions is None or one.rpartition(".")[2] not in mentions.listed}
+        named = (one for one in listed if mentions is not None and one.rpartition(".")[2] in mentions.listed)
+        guessed = listed - set(filter(self._is_lost, named))
         return _Uses(listed, set(product(listed, used)) if method.kind in STEPS else set(), guessed)
 
 
