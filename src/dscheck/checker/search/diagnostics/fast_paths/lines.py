@@ -41,7 +41,12 @@ def locate_class(cls: type, variable: str | None = None) -> Line | None:
 
 
 def locate_node(functions: Iterable[FunctionType], sought: ast.AST) -> Line | None:
-    return find_line(functions, lambda node: node is sought)
+    """An analysis may have copied the node, so it is recognised by its class and position."""
+
+    def identify(node: ast.AST) -> tuple[object, ...]:
+        return type(node), *(getattr(node, name, None) for name in ("lineno", "col_offset", "end_col_offset"))
+
+    return find_line(functions, lambda node: identify(node) == identify(sought))
 
 
 def list_functions(system: System, method: str | None = None) -> list[FunctionType]:
