@@ -9,7 +9,6 @@ Control groups have two versions with different file names, and both are read.
 
 from __future__ import annotations
 
-import atexit
 import gc
 import math
 import os
@@ -161,12 +160,6 @@ def collect_garbage_rarely() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*thresholds)
-
-
-def skip_collection_at_exit() -> None:
-    """Keep the interpreter from collecting garbage when it exits, which takes up to a tenth of a search."""
-    atexit.unregister(gc.freeze)
-    atexit.register(gc.freeze)
 
 
 @contextmanager

@@ -5,7 +5,10 @@ from __future__ import annotations
 import gc
 from contextlib import suppress
 
+import pytest
+
 from dscheck.common.resources import collect_garbage_rarely
+from support.command import popen
 
 
 def test_the_threshold_is_restored_after_an_interrupt():
@@ -22,3 +25,20 @@ def test_overlapping_searches_restore_the_threshold():
     with second:
         first.__exit__(None, None, None)
     assert gc.get_threshold() == before
+
+
+@pytest.mark.slow
+def test_a_file_that_the_model_leaves_open_is_flushed(tmp_path):
+    log, model = tmp_path / "log.txt", tmp_path / "logs.py"
+    model.write_text(
+        "from dscheck import Model, action, var\n"
+        f"LOG = open({str(log)!r}, 'w')\n"
+        "LOG.write('loaded')\n"
+        "class Logs(Model):\n"
+        "    x: int = var(0)\n"
+        "    @action\n"
+        "    def set(self):\n"
+        "        self.x = 1\n"
+    )
+    popen("explore", model).communicate()
+    assert log.read_text() == "loaded"

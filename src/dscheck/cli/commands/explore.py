@@ -40,7 +40,6 @@ from dscheck.common.formatting import join_with_and
 from dscheck.common.options import Option, OptionError
 from dscheck.common.phases import Phase, read_cpu_seconds
 from dscheck.common.report.text import format_table
-from dscheck.common.resources import skip_collection_at_exit
 from dscheck.common.text import Line
 
 _outputs = Outputs(
@@ -122,7 +121,6 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     if diagrams and len(result.violations) > 1 and result.trace is not None:
         fix = "for another, save the result with --json FILE, and use dscheck replay FILE --violation NAME"
         show([Line("note", f"only the first violation is in {join_with_and(diagrams)}; {fix}")], err=True)
-    skip_collection_at_exit()
     ctx.exit(result.exit_code)
 
 
