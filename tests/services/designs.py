@@ -205,6 +205,9 @@ class _Writer:
             body = (
                 f"async with self.db.transaction({level!r}) as tx:\n{indent(self._write_lines('tx'), '    ')}"
             )
+        elif self.is_sql and kind < 0.75:
+            lines = f"await connection.advisory_lock('k')\n{self._write_lines('connection')}"
+            body = f"async with self.db.connect() as connection:\n{indent(lines, '    ')}"
         else:
             body = self._write_lines("self.db")
         if random.random() < 0.12:

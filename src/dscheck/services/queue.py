@@ -251,7 +251,7 @@ class Queue(Node):
         To retire a receipt releases its message.
         """
         is_receipt = access.variable in ("_receipts", "_current", "_attached")
-        return is_receipt and access.key.consumer.node is access.client and access.written in (None, "open")
+        return is_receipt and access.key.consumer == access.caller and access.written in (None, "open")
 
     # -- the server's side
 

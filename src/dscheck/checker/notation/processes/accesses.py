@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.nodes import Node
+    from dscheck.checker.notation.processes.calls import Caller
 
 
 class Access(NamedTuple):
@@ -23,7 +23,6 @@ class Access(NamedTuple):
     key: Any
     written: Any
     """The new value of a dict's entry; None for any other access."""
-    client: Node | None
-    """The node of the process."""
+    caller: Caller
     is_alone: bool
-    """Whether that node has no other process."""
+    """Whether no other process has the same `caller`."""

@@ -19,10 +19,11 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
 from operator import countOf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.processes.accesses import Access
+from dscheck.checker.notation.processes.calls import Caller
 from dscheck.checker.notation.processes.positions import UNNAMED
 from dscheck.checker.notation.usage import Usage
 from dscheck.checker.notation.values import key
@@ -51,6 +52,13 @@ def list_process_steps(system: CompiledModel) -> Iterator[tuple[int, ProcessPlac
                 yield tree, place
 
 
+class _Client(NamedTuple):
+    """An instance of a process, as services know it."""
+
+    place: ProcessPlace
+    caller: Caller
+
+
 class LocalSteps:
     """Answers the engine's queries for the trees of local steps."""
 
@@ -63,7 +71,7 @@ class LocalSteps:
         self.trees: dict[int, tuple[int, ProcessPlace]] = {}
         """For each tree of local steps: that of all steps of its process, and the process's variable."""
         places = self._layout.processes.places
-        self._clients = {place: process.find_node(place.arguments) for place, process in places.items()}
+        self._nodes = {place: process.find_node(place.arguments) for place, process in places.items()}
         self._crash_places = {*self._layout.up.values(), *self._layout.crash_counts.values()}
         """Without further crashes, only a restart changes one of these."""
         self._is_used_by_model = cache(Usage(self._layout).mentions)
@@ -85,17 +93,20 @@ class LocalSteps:
         paused: Paused = unpack(read(own))
         if paused.position != UNNAMED or any(stack.pending_request for stack in paused.list_stacks()):
             return list(path.items()), DISABLED
+        node = self._nodes[own]
+        count = None if node is None else self._layout.crash_counts.get(node)
+        client = _Client(own, Caller(node, 0 if count is None else read(count)))
         footprint, observations = self._run(step, state)
         for label, result in footprint.path:
             if label == -1:  # a choice with one option
                 continue
             place = _find_place(observations[label]) if label >= 0 else None
-            if place is None or not (place in self._crash_places or self._is_private(own, place)):
+            if place is None or not (place in self._crash_places or self._is_private(client, place)):
                 return list(path.items()), DISABLED
             path[label] = result
             if place in self._layout.up.values() and not read(place):  # the node may restart
                 return list(path.items()), DISABLED
-        is_local = self._has_local_effect(own, footprint, state)
+        is_local = self._has_local_effect(client, footprint, state)
         return list(path.items()), footprint.leaf if is_local else DISABLED
 
     def _run(self, step: int, state: list[int]) -> tuple[Footprint, dict[int, Observation]]:
@@ -115,28 +126,29 @@ class LocalSteps:
         with self._system.profiler.tally_of(self._system.instances[step]):
             return self._system.run(step, record, (), state), observations
 
-    def _has_local_effect(self, own: ProcessPlace, footprint: Footprint, state: State) -> bool:
+    def _has_local_effect(self, client: _Client, footprint: Footprint, state: State) -> bool:
         writes, updates = footprint.effects
         # The audit of the order of keys may have to repeat such a run in all states, so these must be stored.
         if footprint.leaf < 0 or footprint.has_met_order or updates or not writes:
             return False
         written = ((self._slots.all()[number], code) for number, code in writes)
-        if not all(self._is_private(own, slot.place, slot.values[code]) for slot, code in written):
+        if not all(self._is_private(client, slot.place, slot.values[code]) for slot, code in written):
             return False
-        after: Paused = unpack(self._slots.value(own, self._slots.apply(state, writes, updates)))
+        after: Paused = unpack(self._slots.value(client.place, self._slots.apply(state, writes, updates)))
         return after.position == UNNAMED
 
-    def _is_private(self, own: ProcessPlace, place: Place, stored: Any = None) -> bool:
+    def _is_private(self, client: _Client, place: Place, stored: Any = None) -> bool:
         """`stored` is what a write puts there; for a dict, that is a tuple that begins with the value."""
-        if place is own:
+        if place is client.place:
             return True
         is_private_access = getattr(place.owner, "_is_private_access", None)
         if is_private_access is None or place.within is None or self._is_used_by_model(place.name):
             return False
-        client, written = self._clients[own], unpack(stored[0]) if stored and type(stored) is tuple else None
-        is_alone = countOf(self._clients.values(), client) == 1
+        written = unpack(stored[0]) if stored and type(stored) is tuple else None
+        is_alone = countOf(self._nodes.values(), client.caller.node) == 1
+        access = Access(place.name, unpack(place.key), written, client.caller, is_alone)
         with suppress(ModelError):  # a subclass has made a variable of a setting that the method reads
-            return bool(is_private_access(Access(place.name, unpack(place.key), written, client, is_alone)))
+            return bool(is_private_access(access))
         return False
 
 
