@@ -30,6 +30,7 @@ class Source:
     def __init__(self, tree: ast.Module) -> None:
         self.tree = tree
         self._codes: dict[int, set[CodeType]] = {}
+        self._nodes: dict[Function, list[ast.AST]] = {}
 
     @cached_property
     def parents(self) -> dict[ast.AST, ast.AST]:
@@ -40,10 +41,30 @@ class Source:
     def functions(self) -> dict[tuple[str, int], list[Function]]:
         """The functions, by the name and first line of their code. Several lambdas may share these."""
         functions: dict[tuple[str, int], list[Function]] = {}
-        for node in ast.walk(self.tree):
-            if isinstance(node, Function):
-                functions.setdefault(_locate_function(node), []).append(node)
+        for node in self._class_names:
+            functions.setdefault(_locate_function(node), []).append(node)
         return functions
+
+    @cached_property
+    def _class_names(self) -> dict[Function, str]:
+        """The class around each function, breadth first. `ast.walk` would take several times as long."""
+        names: dict[Function, str] = {}
+        pending: list[tuple[ast.AST, str]] = [(self.tree, "")]
+        for node, class_name in pending:  # it grows
+            if isinstance(node, Function):
+                names[node] = class_name
+            inner = node.name if isinstance(node, ast.ClassDef) else class_name
+            for field in node._fields:
+                if isinstance(value := getattr(node, field, None), list):
+                    pending += [(child, inner) for child in value if isinstance(child, ast.AST)]
+                elif isinstance(value, ast.AST) and value._fields:
+                    pending.append((value, inner))
+        return names
+
+    def list_nodes(self, function: Function) -> list[ast.AST]:
+        if function not in self._nodes:
+            self._nodes[function] = list(ast.walk(function))
+        return self._nodes[function]
 
     def ancestors(self, node: ast.AST) -> Iterator[ast.AST]:
         while node in self.parents:
@@ -57,8 +78,8 @@ class Source:
             found = [node for node in found if isinstance(node, ast.Lambda) and _has_body(node, code)]
         return found[-1] if found else None
 
-    def find_class_name(self, node: ast.AST) -> str:
-        return next((outer.name for outer in self.ancestors(node) if isinstance(outer, ast.ClassDef)), "")
+    def find_class_name(self, function: Function) -> str:
+        return self._class_names[function]
 
     def compiles_to(self, code: CodeType) -> bool:
         if (flags := get_future_flags(code)) not in self._codes:
@@ -163,7 +184,7 @@ def list_syntax(code: CodeType) -> list[ast.AST] | None:
     if (source := _find_original(code)) is None:
         return None
     definitions = source.functions.get((code.co_name, code.co_firstlineno), [])
-    return [node for definition in definitions for node in ast.walk(definition)] or None
+    return [node for definition in definitions for node in source.list_nodes(definition)] or None
 
 
 def find_definition(code: CodeType) -> tuple[Function, str] | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 from inspect import isgeneratorfunction
 from typing import TYPE_CHECKING, Any, Final
 
@@ -36,8 +37,11 @@ _SCOPES: Final = (
 class ActionNarrower:
     def __init__(self, system: CompiledModel) -> None:
         self._system, self._model = system, system.model
-        self._purity, self._narrower = Purity(system.model), Narrower()
-        self._variants = Variants(self._rewrite)
+        self._narrower, self._variants = Narrower(), Variants(self._rewrite)
+
+    @cached_property
+    def _purity(self) -> Purity:
+        return Purity(self._model)
 
     def try_narrowing(self, trees: Sequence[int], tried: int, state: State) -> bool:
         """Add the trees of an action to `narrowed`, if one of them then chooses a member in this state."""
