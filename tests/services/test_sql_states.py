@@ -54,7 +54,7 @@ def test_the_order_of_connections_is_in_no_state(recorded):
 
 
 @pytest.mark.slow
-def test_the_first_error_of_a_call_does_not_restart_the_search(monkeypatch):
+def test_neither_the_first_step_nor_the_first_error_restarts_the_search(monkeypatch):
     precisions = []
 
     def restart(model, precision):
@@ -63,7 +63,7 @@ def test_the_first_error_of_a_call_does_not_restart_the_search(monkeypatch):
 
     monkeypatch.setattr(attempts, "with_precision", restart)
     count(Deposits(losses=1))
-    assert len(precisions) == 1, "only the first stored object needs another precision"
+    assert precisions == []
 
 
 @pytest.mark.slow

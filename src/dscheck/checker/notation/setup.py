@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
+from inspect import iscoroutinefunction
 from itertools import chain, compress, repeat
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -24,7 +25,7 @@ from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.flat_containers import FlatVariables, NeedsProxies
 from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
-from dscheck.checker.notation.marks import check_returns_none
+from dscheck.checker.notation.marks import check_returns_none, declared_in
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.precision import (
     NeedsPrecision,
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
 
 N = TypeVar("N", bound=Node)
 
+_EVENT_LOOP: Final = "dscheck.checker.notation.processes.coroutines.event_loop"
 _RUNS_WITH_PROXIES: Final = 16
 """Later runs get built-in containers where they can."""
 _INTERNAL: Final = ("layout", "_setup_run", "_model", "name", "_rank")
@@ -58,7 +60,13 @@ def set_up(model: Model) -> None:
         with setting(requested_precision, precision):
             _set_up(model, original_attributes)
 
-    repeat_precisely(attempt, requested_precision.get().join(Precision()))
+    repeat_precisely(attempt, requested_precision.get().join(_predict_precision(type(model))))
+
+
+def _predict_precision(cls: type[Model]) -> Precision:
+    """The first step of an `async def` stores the objects of its event loop, and would restart the search."""
+    has_coroutine = any(one.is_process and iscoroutinefunction(one.function) for one in declared_in(cls))
+    return Precision(modules=frozenset([_EVENT_LOOP] if has_coroutine else []))
 
 
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
