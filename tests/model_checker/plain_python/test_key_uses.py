@@ -54,13 +54,18 @@ def write_functions(bodies):
     return "".join(functions)
 
 
+def search(cls):
+    system = System(cls())
+    Search(system.rules, system, system.initial).breadth_first()
+    return system
+
+
 @cache
 def analyze(*bodies, of_set=False):
     """With `of_set`, the dict has the order of a set."""
     actions = "".join(ACTION.format(name=f"use_{index}") for index in range(len(bodies)))
     with load_model(PRELUDE + write_functions(bodies) + MODEL + actions) as cls:
-        system = System(cls())
-        Search(system.rules, system, system.initial).breadth_first()
+        system = search(cls)
         if of_set:
             names = [f"use_{index}_of_set" for index in range(len(bodies))]
             free = find_free_of_set_order(system, names)
@@ -122,3 +127,50 @@ def test_no_use_in_generated_code_is_missed(first, of_set):
         real = run_in_python(body)
         assert real.observes <= found.observes, body
         assert real.copies <= found.copies, body
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "may_observe"),
+    [
+        ("self.answer = self.held.get('a', 0) + self.held['b'] if 'b' in self.held else 0", False),
+        ("self.answer = next(iter(self.held), None)", True),
+        ("held = self.held; self.answer = str(held)", True),
+        ("self.answer = '{0.held}'.format(self)", True),
+        ("self.answer = str(getattr(self, 'dleh'[::-1]))", True),
+    ],
+)
+def test_the_names_decide_if_the_model_escapes(line, may_observe):
+    method = f"""
+    @action
+    def use(self):
+        require(self.is_asked)
+        id(self)
+        {line}
+"""
+    with load_model(MODEL + method) as cls:
+        assert ("Uses.held" in KeyUses(search(cls)).labels) == may_observe
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "observes"),
+    [
+        ("return not any(6 // v > 6 for v in self.held.values())", False),
+        ("return self.is_asked or self.are_small()", False),
+        ("return all(all(a // b < 3 for a in self.held.values()) for b in self.held.values())", False),
+        ("return self.are_small() or not self.is_asked", True),
+        ("return not self.are_small() or True", True),
+    ],
+)
+def test_an_invariant_may_raise_or_be_false_in_either_order(line, observes):
+    methods = f"""
+    def are_small(self):
+        return all(6 // v < 7 for v in self.held.values())
+
+    @always
+    def holds(self):
+        {line}
+"""
+    with load_model(MODEL + methods) as cls:
+        assert KeyUses(search(cls)).observers == ({"holds"} if observes else set())

@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
-from functools import cache, reduce
+from functools import cache
 from itertools import takewhile
 from types import BuiltinFunctionType, ModuleType, NoneType
 from typing import Any, Final, get_args, get_origin
@@ -99,7 +99,7 @@ class Behavior:
     @property
     def is_lazy(self) -> bool:
         """Whether it returns an iterator, which keeps the arguments and uses them later."""
-        return Iterator in map(get_origin, (self.returns, *get_args(self.returns)))
+        return any(get_origin(part) is Iterator for part in (self.returns, *get_args(self.returns)))
 
     @property
     def consumes_first(self) -> bool:
@@ -316,7 +316,9 @@ def _index(modules: tuple[str, ...]) -> dict[Hashable, tuple[str, Any, Behavior]
         for names, behavior in rows.items():
             for name in names.split():
                 path = [*classes, *name.split(".")]
-                function = reduce(lambda holder, part: getattr(holder, part, None), path, sys.modules[module])
+                function: Any = sys.modules[module]
+                for part in path:
+                    function = getattr(function, part, None)
                 if function is not None:  # some are new in Python 3.12
                     index[_identify(function)] = ".".join((module, *path)), function, behavior
     return index

@@ -88,7 +88,7 @@ def _is_stream(summary: Summary) -> bool:
 def _use_arguments(code: Expressions, behavior: Behavior, call: Call) -> dict[type, Value]:
     """Return what `Item` and the other parts of the result's type stand for."""
     heap = code.heap
-    given: dict[int | str, Value] = {**dict(enumerate(call.arguments)), **call.keywords}
+    given = call.index_arguments()
     called = unite(given.pop(name, NOTHING) for name in behavior.calls) - NONE
     iterated = unite(
         given.pop(position, NOTHING)

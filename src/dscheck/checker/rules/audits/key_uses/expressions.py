@@ -106,6 +106,10 @@ class Call:
         further = (self.further or NOTHING, self.further_keywords or NOTHING)
         return unite((*self.arguments, *self.keywords.values(), *further))
 
+    def index_arguments(self) -> dict[int | str, Value]:
+        """Return the arguments by their positions and keywords."""
+        return dict([*enumerate(self.arguments), *self.keywords.items()])
+
     def get_constant(self, position: int) -> Any:
         return self.constants[position] if position < len(self.constants) else UNKNOWN
 

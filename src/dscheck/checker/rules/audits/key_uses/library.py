@@ -124,9 +124,8 @@ def _create_getter(code: Expressions, function: Any, call: Call) -> Value:
 
 def _create_partial(code: Expressions, _: Any, call: Call) -> Value:
     """Its constant has the positions and keywords of its parts. The function is the first."""
-    given = {**dict(enumerate(call.arguments)), **call.keywords}
     wrapper = code.heap.create(call.site, partial, (len(call.arguments), tuple(call.keywords)))
-    for name, value in given.items():
+    for name, value in call.index_arguments().items():
         code.heap.add(wrapper, name, value)
     return only(wrapper)
 
@@ -560,9 +559,7 @@ def _send(code: Expressions, _: Any, call: Call) -> Value:
 def _list_instances(code: Expressions, function: Any, call: Call) -> Value:
     heap = code.heap
     classes = tuple(one.constant for one in unite(call.arguments[1:]))
-    if len(call.arguments) != 2 or not all(
-        type(cls) in (type, ABCMeta, type(Node), type(Message)) for cls in classes
-    ):
+    if len(call.arguments) != 2 or not are_classes(call.arguments[1]):
         raise UnknownUseError
     if function is Model.in_flight:
         heap.compare(unite(call.keywords.values()))

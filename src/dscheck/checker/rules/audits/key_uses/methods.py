@@ -15,6 +15,7 @@ from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
 from dscheck.checker.rules.audits.key_uses.summaries import SET_ORDER, UnboundedUseError, Value
 from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, DERIVED, Instance
+from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -71,7 +72,7 @@ def interpret(method: Method, heap: Heap) -> set[tuple[str, str]] | None:
     try:
         interpreter.run(_summarize_arguments(method, heap), use_result)
         return set(heap.list_copies())
-    except (UnboundedUseError, RecursionError):
+    except (UnboundedUseError, RecursionError, ModelError):  # a message in flight may have no handler
         return None
 
 

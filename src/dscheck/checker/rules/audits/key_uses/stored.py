@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
@@ -46,6 +46,7 @@ from dscheck.checker.rules.encoding import Encoding
 from dscheck.checker.rules.filters.operands import is_plain
 from dscheck.checker.rules.networks import Queue
 from dscheck.common.annotations import list_attributes
+from dscheck.common.limits import raise_if_out_of_memory
 
 _IMITATED: Final[dict[type, type]] = {
     **dict.fromkeys((SortedSet, HashOrderedSet, ReadOnlySet), set),
@@ -84,9 +85,9 @@ class Stored:
         self._list_values = cache(lambda place: list(self._slots[place].cover_values().values()))
         self.list_packed = cache(self._list_packed)
         self.list_parts = cache(self._list_parts)
-        self.list_members = cache(list_class_members)
+        self.list_members: Callable[[type], dict[str, Any]] = cache(list_class_members)
         self.read_variable = cache(self._read_variable)
-        self.is_known_class = cache(self._is_known_class)
+        self.is_known_class: Callable[[type], bool] = cache(self._is_known_class)
 
     # -- the state
 
@@ -124,7 +125,7 @@ class Stored:
         ]
         for place in self._places.get(label, ()):
             if not isinstance(place, SplitPart):
-                entries += [((place.within or place).key, sample) for sample in self._list_samples(place)]
+                entries += [((place.within or place).key, sample) for sample in self._build_samples(place)]
         if isinstance(self.layout.variable(self._owners[cls][0], name), TableVariable):
             return self.summarize([{key: sample} for key, sample in entries], frozenset([label]))
         value = self.summarize([sample for _, sample in entries], frozenset([label]))
@@ -143,6 +144,13 @@ class Stored:
             selected.has_all_samples = True
             self._selections[identity] = selected
         return self._selections[identity]
+
+    def _build_samples(self, place: Place) -> list[Any]:
+        try:
+            return list(self._list_samples(place))
+        except Exception as error:  # building the user's objects may run their code
+            raise_if_out_of_memory(error)
+            raise UnboundedUseError from error
 
     def _list_samples(self, place: Place) -> Iterator[Any]:
         """Yield the objects at a place; for a member, its set or dict with no other member."""
