@@ -15,6 +15,8 @@ from model_checker.plain_python.comparison import load_model
 from model_checker.plain_python.key_use_bodies import HARMLESS, OBSERVING, PRELUDE, generate_body
 
 MODEL = """
+from contextlib import suppress
+
 from dscheck import Model, action, always, choose, require, var
 
 class Uses(Model):
@@ -159,6 +161,9 @@ def test_the_names_decide_if_the_model_escapes(line, may_observe):
         ("return not any(6 // v > 6 for v in self.held.values())", False),
         ("return self.is_asked or self.are_small()", False),
         ("return all(all(a // b < 3 for a in self.held.values()) for b in self.held.values())", False),
+        ("with suppress(KeyError): return self.are_small()", False),
+        ("with suppress(ZeroDivisionError): return self.are_small()\n        return True", True),
+        ("try: return self.are_small()\n        finally: return True", True),
         ("return self.are_small() or not self.is_asked", True),
         ("return not self.are_small() or True", True),
     ],

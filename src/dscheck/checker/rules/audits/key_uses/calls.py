@@ -11,6 +11,7 @@ from types import CodeType, FunctionType, MethodType
 from typing import Any, Final
 
 from dscheck.checker.rules.audits.key_uses.containers import call_method
+from dscheck.checker.rules.audits.key_uses.equivalents import find_subscript
 from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions, Scope
 from dscheck.checker.rules.audits.key_uses.handlers import MANAGER_FUNCTION, call_manager_function
 from dscheck.checker.rules.audits.key_uses.heap import Heap
@@ -60,6 +61,8 @@ class Inliner(Expressions):
         return bool(found) and all(any(one.constant is other for other in functions) for one in found)
 
     def evaluate_call(self, node: ast.Call) -> Value:
+        if (plain := find_subscript(node, self._find_constant)) is not None:
+            return self.evaluate(plain)
         match node.func:
             case ast.Attribute(ast.Call(ast.Name("super") as name, []), method) if self.is_one(name, super):
                 function = self._find_inherited(method, node)

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import ast
 import operator
-from functools import cache
+from collections.abc import Callable
+from functools import cache, lru_cache
 from keyword import iskeyword
 from operator import attrgetter, itemgetter, methodcaller
 from types import BuiltinFunctionType
 from typing import Any, Final
+
+from dscheck.checker.rules.python_functions import resolve_global
 
 _BINARY: Final = {
     operator.add: "+",
@@ -71,6 +74,22 @@ def describe_getter(cls: type, arguments: tuple[Any, ...]) -> ast.Lambda | None:
     return _parse(f"lambda a: ({', '.join(parts)})")
 
 
+def find_subscript(call: ast.Call, find_name: Callable[[str], object]) -> ast.Subscript | None:
+    """Return `d[k]` for `itemgetter(k)(d)` and `getitem(d, k)`. A loop can see its key only in that form."""
+    match call:
+        case ast.Call(ast.Call(maker, [ast.Name() as key], []), [ast.Name() | ast.Attribute() as whole], []):
+            return _build_subscript(whole, key) if resolve_global(maker, find_name) is itemgetter else None
+        case ast.Call(function, [ast.Name() | ast.Attribute() as whole, ast.Name() as key], []):
+            is_item = resolve_global(function, find_name) is operator.getitem
+            return _build_subscript(whole, key) if is_item else None
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _build_subscript(whole: ast.expr, key: ast.expr) -> ast.Subscript:
+    return ast.Subscript(whole, key, ast.Load())
+
+
 def _is_name(text: str) -> bool:
     return text.isascii() and text.isidentifier() and not iskeyword(text)
 
@@ -80,3 +99,6 @@ def _parse(source: str) -> ast.Lambda:
     function = ast.parse(source, mode="eval").body
     assert isinstance(function, ast.Lambda)
     return function
+
+
+GET_ITEM: Final = _parse("lambda key, a: a[key]")

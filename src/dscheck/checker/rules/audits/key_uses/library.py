@@ -43,7 +43,7 @@ from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.rules.audits.key_uses.behaviors import apply_behavior
-from dscheck.checker.rules.audits.key_uses.equivalents import describe_getter, find_equivalent
+from dscheck.checker.rules.audits.key_uses.equivalents import GET_ITEM, describe_getter, find_equivalent
 from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions
 from dscheck.checker.rules.audits.key_uses.loops import Access, Basic, Calls, Exit, Loop
 from dscheck.checker.rules.audits.key_uses.summaries import (
@@ -113,8 +113,10 @@ def _call_unbound(code: Expressions, function: MethodDescriptorType, call: Call)
 
 
 def _create_getter(code: Expressions, function: Any, call: Call) -> Value:
-    """For `itemgetter` and its like, with constant arguments."""
+    """For `itemgetter` and its like."""
     constants = list(map(call.get_constant, range(len(call.arguments))))
+    if function is itemgetter and len(constants) == 1 and type(constants[0]) not in (int, str):
+        return _create_partial(code, partial, Call(call.site, [code.define(GET_ITEM), *call.arguments]))
     if not constants or not all(type(one) in (int, str) for one in constants):
         raise UnknownUseError
     if (equivalent := describe_getter(function, tuple(constants))) is None:

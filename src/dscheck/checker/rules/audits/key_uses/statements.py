@@ -71,6 +71,10 @@ _IN_PLACE: Final[dict[type, str]] = {
 }
 
 
+class _Violation(BaseException):
+    """Stands for the false result of an invariant, which a `finally` can see and replace."""
+
+
 class Interpreter(Inliner):
     def __init__(self, heap: Heap, function: FunctionType, *, is_invariant: bool) -> None:
         super().__init__(heap, function)
@@ -122,13 +126,15 @@ class Interpreter(Inliner):
         with heap.running(Loop()) as loop, self._requiring(element, is_all):
             heap.read_size(self._start_loop(loop, items))
             loop.exits.add(Exit.FAILURE if is_required else Exit.BREAK)
+            if is_required:
+                heap.fail(_Violation)
         return BOOL
 
     @contextmanager
     def _requiring(self, test: ast.expr | None, wanted: bool) -> Iterator[None]:
         """Enclose the evaluation of a test whose other outcome ends the search; None stands for no test."""
         outer = self._required
-        if test is not None and not self.heap.attempts:
+        if test is not None:
             depth = len(self.entered)
             self._required = outer | {(depth, part): value for part, value in list_decisive(test, wanted)}
         yield
@@ -137,7 +143,7 @@ class Interpreter(Inliner):
     @property
     def _must_return_true(self) -> bool:
         is_required = self._required.get((len(self.entered) - 1, self.scope.site), False)
-        return is_required and not (self.scope.iterator or self.heap.attempts)
+        return is_required and not self.scope.iterator
 
     def _skip(self, node: ast.AST) -> Value:
         """Treat a construct without a rule as unknown code, which gets all that it names."""
@@ -259,7 +265,8 @@ class Interpreter(Inliner):
             case ast.Return(result):
                 self._return(result or ast.Constant(None))
             case ast.Assert(condition, message):
-                with self._requiring(None if self.heap.open_iterators else condition, True):
+                may_be_caught = self.heap.attempts or self.heap.open_iterators
+                with self._requiring(None if may_be_caught else condition, True):
                     self.test(condition)
                 self._raise(AssertionError, [message] if message else [])
             case ast.Raise(exception, cause):
@@ -308,6 +315,7 @@ class Interpreter(Inliner):
         way = Returns(repr(result.value)) if isinstance(result, ast.Constant) else Exit.ORDERED
         if way == Returns("False") and self._must_return_true:
             way = Exit.FAILURE
+            heap.fail(_Violation)
         with self._requiring(result if self._must_return_true else None, True):
             heap.add(self.scope.frame, Part.SOURCE, value := self.evaluate(result))
         if self.scope.iterator and value != NONE:
