@@ -57,3 +57,14 @@ def test_an_old_checkpoint_is_refused_only_if_the_model_behaves_differently(
     monkeypatch.chdir(tmp_path)
     done = dscheck("resume", "kept", "--states", 100)
     assert (done.exit_code, "has changed since" in done.output) == (exit_code, exit_code == 4)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("service", ["postgres", "mariadb", "queue"])
+def test_an_old_trace_does_not_differ_in_the_private_variables_of_a_service(service, tmp_path, monkeypatch):
+    for name in (saved := f"result-services-{service}.json", "with_services.py"):
+        shutil.copy(RELEASES / "ff8ef5e7d" / "files" / name, tmp_path)
+    monkeypatch.chdir(tmp_path)
+    done = dscheck("replay", saved)
+    assert (done.exit_code, "The trace still applies" in done.output) == (1, True)
+    assert "  changed  " not in done.output

@@ -43,6 +43,10 @@ def is_dscheck(file: str) -> bool:
     return PACKAGE in parents and not any(PACKAGE / folder in parents for folder in MODEL_FOLDERS)
 
 
+def is_service_class(cls: type) -> bool:
+    return any(base.__module__.startswith(SERVICES) for base in cls.__mro__)
+
+
 def is_service_file(file: str) -> bool:
     return Path(file).resolve().parent == PACKAGE / "services"
 

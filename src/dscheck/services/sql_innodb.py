@@ -8,6 +8,7 @@ on.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 from numbers import Real
@@ -534,7 +535,7 @@ class InnoDbEngine(AdvisoryEngine):
             session, lock.key, is_certain=is_certain and bool(self.find_committed(lock.key))
         )
 
-    def _list_possible_holders(self, session: _Session, lock: Lock) -> list[Session]:
+    def _list_possible_holders(self, session: _Session, lock: Lock) -> list[_Session]:
         """A new request may also have to queue behind those that wait."""
         is_new = session.request != lock and not _covers(session.possible_locks, lock)
         holders = []
@@ -589,7 +590,7 @@ class InnoDbEngine(AdvisoryEngine):
         if holders:
             raise Blocked(holders)
 
-    def choose_holders(self, sessions: list[Session]) -> list[Session]:
+    def choose_holders(self, sessions: Sequence[Session]) -> list[Session]:
         """Return any of the sessions whose locks may be in the way, or none."""
         options: dict[str, list[Session]] = {"no lock is in the way": []}
         for size in range(1, len(sessions) + 1):

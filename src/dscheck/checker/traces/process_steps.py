@@ -9,7 +9,7 @@ from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.traces.execution import trace_step
 from dscheck.checker.traces.slicing import find_read_slots
-from dscheck.common.user_frames import SERVICES
+from dscheck.common.user_frames import is_service_class
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -66,9 +66,7 @@ def _is_private(layout: Layout, place: Place) -> bool:
     """Return whether it is a count of crashes, or a variable such as `_sessions` of a service."""
     if not isinstance(node := place.owner, Node):
         return False
-    is_service = node in layout.remote_nodes or any(
-        cls.__module__.startswith(SERVICES) for cls in type(node).__mro__
-    )
+    is_service = node in layout.remote_nodes or is_service_class(type(node))
     return (is_service and place.name.startswith("_")) or place is layout.crash_counts.get(node)
 
 

@@ -8,7 +8,7 @@ a replay.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
@@ -36,6 +36,7 @@ from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
+from dscheck.common.user_frames import is_service_class
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -239,11 +240,14 @@ class Retraced:
         """The reason why the next step could not be taken; None if all could."""
         self._processes = set(map(str, system.model.layout.processes.places))
         """Their variables are not compared, since any edit above them changes their line numbers."""
+        services = (node for node in system.model.layout.nodes if is_service_class(type(node)))
+        self._former_prefixes = () if trace.listings else tuple(f"{node}._" for node in services)
+        """Nor are the private variables of services in a trace of release 0.8.0, which had others."""
         current = format_variables(system, start)
         for name, value in trace.start.items():
             if (
                 name in current
-                and name not in self._processes
+                and self._is_compared(name)
                 and sort_entries(current[name]) != sort_entries(value)
             ):
                 self.differences.append(f"at the start {name} is {current[name]} instead of {value}")
@@ -251,6 +255,9 @@ class Retraced:
             self.obstacle = self._take_step(saved)
             if self.obstacle is not None:
                 break
+
+    def _is_compared(self, variable: str) -> bool:
+        return variable not in self._processes and not variable.startswith(self._former_prefixes)
 
     def _find_start(self, preferred: int) -> State:
         """Return the initial state that is most similar to the saved one: the model may have changed."""
@@ -323,7 +330,7 @@ class Retraced:
     def _record_differences(self, saved: Step, current: Step) -> None:
         number = len(self.path) - 1
         self.differences += (
-            f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current, self._processes)
+            f"step {number}, {saved.label}: {text}" for text in _diff_steps(saved, current, self._is_compared)
         )
 
 
@@ -347,9 +354,9 @@ def _select_properties(model: Model, finding: Finding | None, selected: Collecti
     return properties
 
 
-def _diff_steps(saved: Step, current: Step, ignored: Collection[str]) -> Iterator[str]:
-    old_changes = {change.variable: change for change in saved.changes if change.variable not in ignored}
-    new_changes = {change.variable: change for change in current.changes if change.variable not in ignored}
+def _diff_steps(saved: Step, current: Step, is_compared: Callable[[str], bool]) -> Iterator[str]:
+    old_changes = {change.variable: change for change in saved.changes if is_compared(change.variable)}
+    new_changes = {change.variable: change for change in current.changes if is_compared(change.variable)}
     for variable in old_changes | new_changes:
         old, new = old_changes.get(variable), new_changes.get(variable)
         if new is None:
