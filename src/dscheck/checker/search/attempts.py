@@ -66,8 +66,9 @@ class Attempts:
     def _decide_orders(self, exploration: Exploration, result: Result, request: Request) -> Result:
         """Finish the audit of the order of keys. Raise NeedsPrecision if the states must record one."""
         has_verdict = result.is_finished or result.finding is not None
-        is_open = any(exploration.system.dict_order_audit.describe_assumption())
-        if not (has_verdict and is_open) or self.budget.is_expired:
+        if not has_verdict or self.budget.is_expired:
+            return result
+        if not any(exploration.system.dict_order_audit.describe_assumption()):
             return result
         started = self.budget.elapsed()
         if request.audit == "none":

@@ -144,7 +144,9 @@ class Searcher:
             if exploration.needs_tracked_runs:
                 exploration = cls(model, replace(request, direct="off"), budget, self._position)
                 result = exploration.run(self._progress)
-            return exploration.finish_audit(result, None), exploration
+            if result.is_finished or result.finding is not None:
+                result = exploration.finish_audit(result, None)
+            return result, exploration
 
         with setting(plain_counterexamples, True):  # a simpler one would be searched from the initial states
             return call_precisely(search, self._model)
