@@ -202,6 +202,7 @@ HARMLESS = [
     "with suppress(ZeroDivisionError):\n    return min(d), {k: v for k, v in d.items()}",
     "return any(operator.itemgetter(k)(d) > operator.getitem(d, k) for k in d)",
     "return sum(operator.itemgetter(k.lower())(d) for k in d)",
+    "xs.append(d)\nxs.append({k: v for k, v in each_of(xs[0].items())})",
     "ys = [k for k in d]\nys.sort(reverse=True)\nreturn ys",
     "LOG.debug('%s', d)\nLOG.info(f'{d} {list(d)}')\nlogging.getLogger('quiet').info(d)\nreturn len(d)",
     "for k in d:\n    LOG.debug('%s', k)\n    print(end='', file=sys.stderr)\nreturn 1",

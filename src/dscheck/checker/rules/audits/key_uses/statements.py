@@ -487,16 +487,18 @@ class Interpreter(Inliner):
         return items
 
     def _comprehend(self, node: Comprehension, result: Summary) -> Value:
-        names = find_bound(*(generator.target for generator in node.generators))
+        # No code can reach a dict while it is built, although `result` also stands for earlier ones.
+        unfinished = self.heap.create((node, Part.KEYS), dict)
         # The names are added after the first iterable, which belongs to the enclosing scope.
         scope = Scope(self.heap.create(node, Frame), frozenset(), self.scope.function, self.scope)
         with self.inside(scope):
-            self._generate(node, node.generators, names, result)
+            self._generate(node, node.generators, result, unfinished)
         return only(result)
 
     def _generate(
-        self, node: Comprehension, generators: list[ast.comprehension], names: frozenset[str], result: Summary
+        self, node: Comprehension, generators: list[ast.comprehension], result: Summary, unfinished: Summary
     ) -> None:
+        names = find_bound(*(generator.target for generator in node.generators))
         heap, (generator, *inner) = self.heap, generators
         with heap.running(Loop(self.scope.frame, names | find_bound(node))) as loop:
             items = self._start_loop(loop, generator.iter, generator.target)
@@ -507,10 +509,11 @@ class Interpreter(Inliner):
                 self.test(condition)
                 self.assume(condition, True)
             if inner:
-                self._generate(node, inner, names, result)
+                self._generate(node, inner, result, unfinished)
             elif isinstance(node, ast.DictComp):
                 heap.note_insertion(result, self.evaluate(node.key))
-                heap.write(result, Part.ANY, self.evaluate(node.value), Assigns(node.value), node.key)
+                heap.add(result, Part.ANY, self.evaluate(node.value))
+                heap.write(unfinished, Part.ANY, NOTHING, Assigns(node.value), node.key)
             else:
                 heap.add(result, Part.ANY, item := self.evaluate(node.elt))
                 heap.note_insertion(result)
