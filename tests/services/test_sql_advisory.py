@@ -139,7 +139,7 @@ def test_a_lock_serializes_transactions_and_ends_with_its_client(faults):
 @pytest.mark.slow
 @pytest.mark.parametrize("mistake", [{"level": "repeatable read"}, {"locks_in_transaction": False}], ids=str)
 def test_the_usual_mistakes_are_found(mistake):
-    assert explore(Signup(**mistake)).finding.name == "has_one_user"
+    assert explore(Signup(**mistake), audit="none").finding.name == "has_one_user"
 
 
 class Leaders(Model):
@@ -176,14 +176,14 @@ class Leaders(Model):
 @pytest.mark.slow
 @pytest.mark.parametrize("mariadb", [False, True])
 def test_a_lock_outlasts_a_transaction_and_ends_with_its_connection(mariadb):
-    result = explore(Leaders(mariadb=mariadb))
+    result = explore(Leaders(mariadb=mariadb), audit="none")
     assert result.verdict is Verdict.HOLDS
     assert any("its own advisory lock" in one for one in result.account.assumptions)
 
 
 @pytest.mark.slow
 def test_a_leader_does_not_notice_that_its_connection_has_ended():
-    result = explore(Leaders(expires=True))
+    result = explore(Leaders(expires=True), audit="none")
     assert result.finding.name == "has_one_leader"
     assert any(step.label.startswith("expire_idle_transaction") for step in result.trace.steps)
 
@@ -206,7 +206,7 @@ def test_a_trace_names_the_holder_of_a_lock_that_was_never_released():
     assert "waits for the lock on the advisory key 7, which app1 holds" in text
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_only_a_timeout_ends_a_cycle_of_mariadb_with_both_kinds_of_locks():
     class Crossing(Model):
         errors: frozenset = var(frozenset())

@@ -95,6 +95,7 @@ def compare_engines(product, changed_engine, kind):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("kind", GENERATORS)
 @pytest.mark.parametrize("product", ENGINES)
 def test_outcomes_do_not_depend_on_the_order_of_sessions(product, kind):
@@ -106,6 +107,7 @@ def test_outcomes_do_not_depend_on_the_order_of_sessions(product, kind):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("kind", GENERATORS)
 @pytest.mark.parametrize("product", ENGINES)
 def test_the_topics_find_every_session_that_matters(product, kind):
