@@ -261,7 +261,7 @@ def _divide(body: Iterable[ast.AST]) -> Iterator[list[ast.AST]]:
         if isinstance(statement, _UNDIVIDED):
             yield list(ast.walk(statement))
             continue
-        own, inner = [statement], []
+        own, inner = [statement], list[ast.AST]()
         for node in own:
             for child in ast.iter_child_nodes(node):
                 (inner if isinstance(child, _STATEMENTS) else own).append(child)
