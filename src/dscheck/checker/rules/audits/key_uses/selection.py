@@ -121,7 +121,7 @@ class KeyUses:
                 if mentions is None or name in mentions.listed or self._has_other_dicts(label):
                     listed.add(label)
         named = (one for one in listed if mentions is not None and one.rpartition(".")[2] in mentions.listed)
-        guessed = listed - set(filter(self._is_lost, named))
+        guessed = listed - {label for label in named if self._is_lost(label)}
         return _Uses(listed, set(product(listed, used)) if method.kind in STEPS else set(), guessed)
 
 
