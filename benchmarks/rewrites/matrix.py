@@ -47,7 +47,31 @@ MODELS: Final = dict(
 """At sizes that take under a second, but at which most models need direct runs."""
 
 
-KNOWN_CLIFFS: Final[dict[tuple[str, str], str]] = {}
+_NO_FILTER: Final = "a loop filter sees through neither a lazy wrapper nor a function of `operator`"
+_CHANGES_IN_LOOP: Final = "the engine gives up a generator if the loop over it changes any object"
+_VIEW_IN_HELPER: Final = "a dict's view is read as a whole if a helper gets it, so the choice is not narrowed"
+_LOCAL_RESULT: Final = "the result of `all` in a local counts as a use of the order of keys"
+
+KNOWN_CLIFFS: Final = {
+    ("allocator", "filter_with_lambda"): _NO_FILTER,
+    ("allocator", "itertools_filterfalse"): _NO_FILTER,
+    ("allocator", "itertools_chain"): _NO_FILTER,
+    ("allocator", "itertools_islice"): _NO_FILTER,
+    ("allocator", "operator_comparison"): _NO_FILTER,
+    ("allocator", "generator_function"): _CHANGES_IN_LOOP,
+    ("multi_paxos", "generator_function"): _CHANGES_IN_LOOP,
+    ("write_through_cache", "generator_function"): _CHANGES_IN_LOOP,
+    ("raft_bag", "generator_function"): _VIEW_IN_HELPER,
+    ("raft_bag", "iterable_through_helper"): _VIEW_IN_HELPER,
+    ("raft_bag", "decorated_helpers"): "a choice is not narrowed through a decorator",
+    (
+        "raft_bag",
+        "import_in_function",
+    ): "the analysis of sets gives up at the import, and leaves an assumption",
+    ("btree", "result_in_local"): _LOCAL_RESULT,
+    ("key_value_store", "result_in_local"): _LOCAL_RESULT,
+    ("paxos_commit", "result_in_local"): _LOCAL_RESULT,
+}
 """The cause of each pair that is still a cliff."""
 
 
