@@ -48,8 +48,9 @@ MODELS: Final = dict(
 
 
 _NO_FILTER: Final = "a loop filter sees through neither a lazy wrapper nor a function of `operator`"
-_CHANGES_IN_LOOP: Final = "the engine gives up a generator if the loop over it changes any object"
+_CHANGES_IN_LOOP: Final = "the engine gives up a generator if it, or the loop over it, changes an object"
 _VIEW_IN_HELPER: Final = "a dict's view is read as a whole if a helper gets it, so the choice is not narrowed"
+_OPEN_SETS: Final = "the source no longer shows that no set's order is used, so an audit tries the orders"
 _LOCAL_RESULT: Final = "the result of `all` in a local counts as a use of the order of keys"
 
 KNOWN_CLIFFS: Final = {
@@ -64,10 +65,12 @@ KNOWN_CLIFFS: Final = {
     ("raft_bag", "generator_function"): _VIEW_IN_HELPER,
     ("raft_bag", "iterable_through_helper"): _VIEW_IN_HELPER,
     ("raft_bag", "decorated_helpers"): "a choice is not narrowed through a decorator",
-    (
-        "raft_bag",
-        "import_in_function",
-    ): "the analysis of sets gives up at the import, and leaves an assumption",
+    ("raft_bag", "import_in_function"): _OPEN_SETS,
+    ("acp_nb", "statistics_of_constants"): _OPEN_SETS,
+    ("bakery", "statistics_of_constants"): _OPEN_SETS,
+    ("btree", "statistics_of_constants"): _OPEN_SETS,
+    ("write_through_cache", "statistics_of_constants"): _OPEN_SETS,
+    ("write_through_cache", "result_in_local"): _OPEN_SETS,
     ("btree", "result_in_local"): _LOCAL_RESULT,
     ("key_value_store", "result_in_local"): _LOCAL_RESULT,
     ("paxos_commit", "result_in_local"): _LOCAL_RESULT,
