@@ -51,7 +51,6 @@ _NO_FILTER: Final = "a loop filter sees through neither a lazy wrapper nor a fun
 _CHANGES_IN_LOOP: Final = "the engine gives up a generator if it, or the loop over it, changes an object"
 _VIEW_IN_HELPER: Final = "a dict's view is read as a whole if a helper gets it, so the choice is not narrowed"
 _OPEN_SETS: Final = "the source no longer shows that no set's order is used, so an audit tries the orders"
-_LOCAL_RESULT: Final = "the result of `all` in a local counts as a use of the order of keys"
 
 KNOWN_CLIFFS: Final = {
     ("allocator", "filter_with_lambda"): _NO_FILTER,
@@ -70,10 +69,6 @@ KNOWN_CLIFFS: Final = {
     ("bakery", "statistics_of_constants"): _OPEN_SETS,
     ("btree", "statistics_of_constants"): _OPEN_SETS,
     ("write_through_cache", "statistics_of_constants"): _OPEN_SETS,
-    ("write_through_cache", "result_in_local"): _OPEN_SETS,
-    ("btree", "result_in_local"): _LOCAL_RESULT,
-    ("key_value_store", "result_in_local"): _LOCAL_RESULT,
-    ("paxos_commit", "result_in_local"): _LOCAL_RESULT,
 }
 """The cause of each pair that is still a cliff."""
 

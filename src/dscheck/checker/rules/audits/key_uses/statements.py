@@ -53,7 +53,7 @@ from dscheck.checker.rules.audits.key_uses.syntax import (
     find_bound,
     find_read_once,
     list_decisive,
-    merge_sorts,
+    merge_assignments,
 )
 from dscheck.common.errors import ModelError
 from dscheck.common.syntax import Comprehension
@@ -203,7 +203,7 @@ class Interpreter(Inliner):
 
     def execute_all(self, statements: Sequence[ast.stmt]) -> None:
         listed = self.heap.listed
-        for statement in merge_sorts(*statements):
+        for statement in merge_assignments(*statements):
             self.heap.listed = set()
             self._execute(statement)
         self.heap.listed = listed

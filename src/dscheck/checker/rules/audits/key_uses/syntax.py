@@ -73,8 +73,12 @@ def list_unconditional_assignments(part: ast.expr, test: ast.expr) -> Iterator[a
 
 
 @lru_cache(maxsize=4096)
-def merge_sorts(*statements: ast.stmt) -> list[ast.stmt]:
-    """Replace ``xs = [...]; xs.sort()`` by a call of `sorted`, since the unsorted list is never used."""
+def merge_assignments(*statements: ast.stmt) -> list[ast.stmt]:
+    """Merge an assignment with the next statement, where that shows how the value is used.
+
+    xs = [...]; xs.sort()      xs = sorted([...])
+    ok = all(...); return ok   return (ok := all(...))
+    """
     merged: list[ast.stmt] = []
     for statement in statements:
         match merged[-1:], statement:
@@ -84,6 +88,13 @@ def merge_sorts(*statements: ast.stmt) -> list[ast.stmt]:
             ) if name == owner and _count_loads(ast.walk(statement))[name] == 1:
                 function: Any = sorted
                 merged[-1] = ast.Assign([target], ast.Call(ast.Constant(function), [items], keywords))
+            case [ast.Assign([ast.Name(name) as target], value)], ast.Return(ast.Name(result)) if (
+                name == result
+            ):
+                if isinstance(value, ast.Constant):
+                    merged.append(ast.copy_location(ast.Return(value), statement))
+                else:
+                    merged[-1] = ast.copy_location(ast.Return(ast.NamedExpr(target, value)), statement)
             case _:
                 merged.append(statement)
     return merged
@@ -94,6 +105,8 @@ def list_decisive(test: ast.expr, wanted: bool) -> Iterator[tuple[ast.expr, bool
     match test:
         case ast.UnaryOp(ast.Not(), operand):
             yield from list_decisive(operand, not wanted)
+        case ast.NamedExpr(_, value):
+            yield from list_decisive(value, wanted)
         case ast.BoolOp(operator, operands):
             for operand in operands if isinstance(operator, ast.And) == wanted else operands[-1:]:
                 yield from list_decisive(operand, wanted)
