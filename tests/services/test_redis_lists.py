@@ -101,6 +101,8 @@ def test_a_stored_python_list_is_no_list_of_redis():
         (lambda redis: redis.blpop([]), "has no keys"),
         (lambda redis: redis.blpop("k", -1), "is negative"),
         (lambda redis: redis.lmove("a", "b", "left"), 'write "LEFT"'),
+        (lambda redis: redis.lrem("k", "job", 1), "write lrem"),
+        (lambda redis: redis.blmove("a", "b", "RIGHT", "LEFT"), "is no number"),
         (lambda redis: redis.llen(1), "is not a string"),
     ],
 )
@@ -154,3 +156,21 @@ def test_a_reliable_queue_loses_no_job():
     assert explore(Mailing(design="recover once")).finding.name == "sends"
     fixed = explore(Mailing(design="recover when idle"), strict=True)
     assert (fixed.verdict, fixed.mistakes) == (Verdict.HOLDS, ())
+
+
+@pytest.mark.slow
+def test_a_worker_that_waits_for_its_next_job_is_no_deadlock():
+    class Waits(Model):
+        def setup(self):
+            [self.redis] = self.make(Redis, 1, "redis")
+
+        @process
+        async def work(self):
+            while True:
+                await self.redis.brpop("jobs")
+
+        @process
+        async def push(self):
+            await self.redis.rpush("jobs", 1)
+
+    assert explore(Waits(), deadlock=True).finding is None

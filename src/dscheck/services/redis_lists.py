@@ -99,6 +99,8 @@ class RedisLists(SpecificStore):
     @remote
     def lrem(self, name: str, count: int, value: Any) -> int:
         """Remove up to `count` equal elements, and return how many. 0 is all; below 0 starts at the right."""
+        if not isinstance(count, int):
+            raise ModelError(f"{self}: lrem has the count {count!r}; write lrem(name, count, value)")
         elements = self._read_list(name)
         matches = [index for index, element in enumerate(elements) if element == value]
         removed = matches[:count] if count > 0 else matches[count:]
@@ -150,6 +152,8 @@ class RedisLists(SpecificStore):
         """Return the first key with an element, or None after the timeout. A script or MULTI never waits."""
         if not keys:
             raise ModelError(f"{self}: a blocking pop has no keys; pass at least one")
+        if not isinstance(timeout, int | float | None):
+            raise ModelError(f"{self}: the timeout {timeout!r} is no number; pass it by name, as timeout=0")
         if timeout is not None and timeout < 0:
             raise ModelError(f"{self}: the timeout {timeout} is negative; to wait forever, pass 0")
         for key in keys:

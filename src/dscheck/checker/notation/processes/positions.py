@@ -51,7 +51,10 @@ class Position(NamedTuple):
 
 UNNAMED: Final = Position(None)
 DONE: Final = Position("done", may_step=False)
-_WAITS_FOR_JOBS: Final = ("Queue.receive", "Consumer.poll", "Informer.wait_for_change")
+_WAITS_FOR_JOBS: Final = (
+    *("Queue.receive", "Consumer.poll", "Informer.wait_for_change"),
+    *(f"RedisLists.{name}" for name in ("blpop", "brpop", "blmove", "brpoplpush")),
+)
 _DEEP_RECURSION: Final = 10
 
 
@@ -165,7 +168,10 @@ class Stack(NamedTuple):
     @property
     def awaits_job(self) -> bool:
         """Whether it takes an item from a queue of asyncio, or from a service."""
-        functions = (call.function for call in self.calls)
+        functions = [call.function for call in self.calls]
+        if self.pending_request is not None:
+            node, request = self.pending_request
+            functions.append(getattr(type(node), request.method))
         of_services = {one.__qualname__ for one in functions if str(one.__module__).startswith(SERVICES)}
         return self.primitive == "Queue.get" or not of_services.isdisjoint(_WAITS_FOR_JOBS)
 
