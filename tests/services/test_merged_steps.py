@@ -140,6 +140,20 @@ def test_a_large_search_starts_again_with_merged_steps(monkeypatch):
     assert explore(model, depth=100).states == explore(model, merge_steps="off").states == full.states
 
 
+def test_a_search_without_local_steps_does_not_start_again(monkeypatch):
+    class Shares(Base):
+        @process
+        async def add(self, w: Worker):
+            self.flag = False
+            for _ in range(3):
+                self.flag = bool(await self.register.get())
+
+    monkeypatch.setattr(merging, "AUTO_THRESHOLD_STATES", 20)
+    result = explore(Shares(size=3))
+    assert result.states > 100
+    assert not result.has_merged_steps
+
+
 def test_a_search_with_a_checkpoint_keeps_all_states(monkeypatch, tmp_path):
     monkeypatch.setattr(merging, "AUTO_THRESHOLD_STATES", 20)
     assert not explore(Increments(size=3), checkpoint=tmp_path / "saved").has_merged_steps
@@ -169,7 +183,7 @@ def test_the_report_names_the_reduction(tmp_path):
     file = tmp_path / "steps.py"
     file.write_text("from services.test_merged_steps import Increments\nclass Mine(Increments): ...\n")
     output = dscheck("explore", f"{file}:Mine", "--merge-steps", "on").output
-    assert "Mine holds in all its states, which merged steps reduce to 5" in output
+    assert "Mine holds in all its states, of which 5 remain with merged steps" in output
     assert "(see --merge-steps)" in output
     refusal = dscheck("explore", f"{file}:Mine", "--merge-steps", "on", "--depth", "3")
     assert refusal.exit_code == 2

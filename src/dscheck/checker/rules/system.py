@@ -405,6 +405,15 @@ class System(CompiledModel):
     def merges_steps(self) -> bool:
         return self._local_steps is not None
 
+    def count_with_local_steps(self, states: Iterable[list[int]]) -> int:
+        """Return how many of these reachable states a search with merged steps would not store."""
+        from dscheck.checker.rules.reduction.local_steps import LocalSteps
+
+        with self._timed():
+            count = sum(map(LocalSteps(self, self._learn_tree).has_any, states))
+            self._update_permutations()
+        return count
+
     def merge_local_steps(self) -> None:
         """Make all later searches merge local steps. An earlier search must not be used any more."""
         from dscheck.checker.rules.reduction.local_steps import LocalSteps, list_process_steps

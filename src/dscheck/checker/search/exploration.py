@@ -35,7 +35,12 @@ from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diag
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
-from dscheck.checker.search.reduction.merging import USUAL_FACTOR, plan_merging
+from dscheck.checker.search.reduction.merging import (
+    RETRY_FACTOR,
+    USUAL_FACTOR,
+    is_worth_merging,
+    plan_merging,
+)
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result, build_empty_result
@@ -378,7 +383,7 @@ class Exploration:
             if next_prefixes is not None and (stored >= next_prefixes or not report.is_paused):
                 self._check_prefixes()
                 next_prefixes = _PREFIX_CHECK_GROWTH * stored
-            if self._prefix_result is None and report.is_paused and self._try_merging(stored):
+            if self._prefix_result is None and report.is_paused and self._try_merging(report):
                 return self._search_with_pauses(progress)
             is_at_threshold = threshold is not None and stored >= threshold
             if self._prefix_result is not None or not report.is_paused or is_at_threshold:
@@ -392,12 +397,16 @@ class Exploration:
                     raise _OutOfReach
                 next_walks, self._paused_report = walks.plan_pause(stored), None
 
-    def _try_merging(self, stored: int) -> bool:
+    def _try_merging(self, report: Report) -> bool:
         """Replace the search by one with merged steps if that is due, and return whether it was."""
-        if not self._merge_after or stored < self._merge_after:
+        if not self._merge_after or sum(report.stored) < self._merge_after:
             return False
         if self._auto_walks is not None and self._auto_walks.violation is not None:
             self._merge_after = None  # the search goes on only to find a shortest trace
+            return False
+        assert self._search is not None
+        if not is_worth_merging(self._system, self._search, report):
+            self._merge_after = RETRY_FACTOR * sum(report.stored)
             return False
         self._merge_after, self._reduction.paused = 0, None
         self._system.merge_local_steps()

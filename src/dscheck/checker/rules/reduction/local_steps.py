@@ -80,6 +80,11 @@ class LocalSteps:
         """Add the footprint of a tree in a state."""
         self._system.add_path(tree, *self._derive_footprint(*self.trees[tree], state))
 
+    def has_any(self, state: list[int]) -> bool:
+        """Return whether some process has a local step in a state. It needs no trees."""
+        steps = list_process_steps(self._system)
+        return any(self._derive_footprint(step, own, state)[1] != DISABLED for step, own in steps)
+
     def _derive_footprint(self, step: int, own: ProcessPlace, state: list[int]) -> tuple[Path, int]:
         path: dict[int, int] = {}
 

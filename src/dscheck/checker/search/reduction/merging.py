@@ -1,8 +1,9 @@
 """Decides whether a search merges local steps (rules/reduction/local_steps.py).
 
 With `merge_steps="auto"`, a model with remote calls starts unmerged, and starts again after
-`AUTO_THRESHOLD_STATES` states. So a small search has the counts of all its states, and a shortest trace.
-A search with a checkpoint does not start again, since that would discard what an earlier release has stored.
+`AUTO_THRESHOLD_STATES` states, if a sample of them has local steps. So a small search has the counts of all
+its states, and a shortest trace. A search with a checkpoint does not start again, since that would discard
+what an earlier release has stored.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError
 
 if TYPE_CHECKING:
+    from dscheck._engine import Report, Search
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.request import Request
@@ -23,6 +25,10 @@ if TYPE_CHECKING:
 AUTO_THRESHOLD_STATES: Final = 200_000
 USUAL_FACTOR: Final = 10
 """By about this factor, the merging divides the states."""
+RETRY_FACTOR: Final = 4
+"""If it does not pay yet, as before the last crash, it is tried again with this many times the states."""
+_SAMPLE_SIZE: Final = 32
+_MIN_SHARE: Final = 0.25
 _OPTIONS: Final = ("depth", "states", "walks", "coverage", "cluster")
 """These count every step or state, or have a search of their own."""
 
@@ -43,6 +49,13 @@ def plan_merging(system: System, request: Request, *, has_checkpoint: bool) -> i
     if obstacle:
         return None
     return 0 if is_required else AUTO_THRESHOLD_STATES
+
+
+def is_worth_merging(system: System, search: Search, report: Report) -> bool:
+    """Return whether enough states of the last complete level of a paused search have a local step."""
+    start, size = sum(report.stored[:-2]), report.stored[-2:][0]
+    sample = (search.state(start + size * part // _SAMPLE_SIZE) for part in range(_SAMPLE_SIZE))
+    return system.count_with_local_steps(sample) >= _MIN_SHARE * _SAMPLE_SIZE
 
 
 def _find_obstacle(system: System, request: Request) -> str:

@@ -81,7 +81,7 @@ def format_scope(result: SearchOutcome) -> str:
         return f" under its view{within}, in all {plural(result.states, 'state')}"
     if result.has_merged_steps:
         scope = "within its bound" if result.pruned else "in all its states"
-        return f" {scope}, which merged steps reduce to {result.states:,}"
+        return f" {scope}, of which {result.states:,} remain with merged steps"
     if result.pruned:
         return f" within its bound, in all {plural(result.states, 'state')}"
     return f" in all its {plural(result.states, 'state')}"
