@@ -497,6 +497,11 @@ CASES = {
         ... finally: a = 1
         with contextlib.suppress(KeyError, IndexError): del xs[j]; xs.append(7)
         with contextlib.suppress(BaseException): require(b)
+        a = 0
+        ... with contextlib.suppress(KeyError):
+        ...     try: del d[j]
+        ...     finally: a = 1
+        ... a
         def find():
         ...     try:
         ...         for x in ys:

@@ -92,7 +92,8 @@ def add_final(body: Node, final: Node, scope: Scope) -> Node:
     body = _run_before_jumps(body, final, scope, _JUMPS)
     if not all(map(_has_only_local_effect, _walk_statements(final))):
         body = _run_after_guards(body, final, scope)
-    return Node("Block", [body, final])
+    # An outer handler runs after `final`, so the empty block hides any lookup from `_find_first_lookup`.
+    return Node("Block", [Node("Block"), body, final])
 
 
 def _walk_statements(node: Node) -> Iterator[Node]:
