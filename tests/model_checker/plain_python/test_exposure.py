@@ -12,12 +12,14 @@ from dscheck.services import MariaDB, Postgres
 from model_checker.plain_python.comparison import Comparison, load_model
 
 SOURCE = """
-import contextlib, functools, heapq, json, logging, math, operator
+import collections, contextlib, functools, heapq, json, logging, math, operator
 from dataclasses import dataclass
 
 from dscheck import Model, action, always, require, var
 
 PUSH = functools.partial(heapq.heappush)
+GET_JOBS = operator.attrgetter("jobs")
+ERRORS = (KeyError, TypeError)
 
 @dataclass
 class Holder:
@@ -98,6 +100,21 @@ CASES = {
         JOBS,
         GUARDED.format("self.result = self.text"),
         "@property\ndef text(self):\n    return json.dumps(self.jobs)",
+    ),
+    "a factory in an inert block": (
+        JOBS,
+        "texts = collections.defaultdict(lambda: json.dumps(self.jobs))\n" + GUARDED.format("texts[0]"),
+    ),
+    "a field with the name of a method": (
+        JOBS,
+        "encode(self.jobs.insert)",
+    ),
+    "a getter in a constant": (JOBS, "self.result = encode(GET_JOBS(self))"),
+    "classes in a constant": (JOBS, "try:\n    heapq.heappush(self.jobs, 0)\nexcept ERRORS:\n    pass"),
+    "raised again, and dropped": (
+        JOBS,
+        "try:\n    try:\n        heapq.heappush(self.jobs, 0)\n    except TypeError:\n        raise\n"
+        "finally:\n    return",
     ),
     "unknown callers": (PASSED, "self.result = ENCODERS[0](self.jobs)"),
     "a constant name": (JOBS, "value = operator.attrgetter('jobs')(self)\n" + DUMP),

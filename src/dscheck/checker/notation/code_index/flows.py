@@ -14,6 +14,8 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping
+from functools import cached_property
+from operator import attrgetter
 from types import FunctionType
 from typing import Final, NamedTuple
 
@@ -88,7 +90,14 @@ class Flows:
             return None
         if any(caller.__name__ in _OPERATOR_METHODS for caller in callers):
             return frozenset(self._named)
-        return frozenset(name for statement in linked for name in statement.names)
+        return self._stored_names.union(*(statement.names for statement in linked))
+
+    @cached_property
+    def _stored_names(self) -> frozenset[str]:
+        """The attributes that a constant such as `attrgetter("jobs")` reads, which no statement names."""
+        getters = (one.value for one in self._code.with_setup.values() if type(one.value) is attrgetter)
+        paths = (path for getter in getters for path in getter.__reduce__()[1])
+        return frozenset(name for path in paths for name in path.split("."))
 
     def _list_callers(self, functions: Iterable[FunctionType]) -> list[FunctionType]:
         """Return some functions, and those that may call them."""
@@ -238,7 +247,7 @@ class _Reader:
         match parent := self._parents.get(node):
             case ast.Attribute(attr=name) if name in self._function_names or name in LOOKUPS:
                 return True
-            case ast.Attribute(attr=method) if isinstance(self._parents[parent], ast.Call):
+            case ast.Attribute(attr=method) if getattr(self._parents[parent], "func", None) is parent:
                 return method not in _METHODS_WITHOUT_PARTS
             case ast.Attribute() | ast.Subscript() if parent.value is node:
                 return self._is_passed_on(parent)

@@ -29,6 +29,8 @@ def list_guarded(definition: ast.AST) -> list[list[ast.stmt]]:
     blocks = []
     for node in ast.walk(definition):
         match node:
+            case ast.Try() | ast.TryStar() if any(map(_has_jump, node.finalbody)):  # it drops any exception
+                blocks.append([node])
             case ast.Try() | ast.TryStar() if any(map(_may_hide_rejection, node.handlers)):
                 blocks.append(node.body)
             case ast.With() if any("suppress" in _list_names(item) for item in node.items):
@@ -57,6 +59,10 @@ def is_inert(block: list[ast.stmt], shadowed: set[str]) -> bool:
         elif not isinstance(node, _INERT_NODES):
             return False
     return True
+
+
+def _has_jump(statement: ast.stmt) -> bool:
+    return any(isinstance(node, _JUMPS) for node in ast.walk(statement))
 
 
 def _may_hide_rejection(handler: ast.ExceptHandler) -> bool:

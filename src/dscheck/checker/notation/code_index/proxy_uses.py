@@ -8,7 +8,7 @@ from functools import cached_property
 from types import FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
 from typing import Any, Final
 
-from dscheck.checker.notation.bytecode import may_need_builtin_classes
+from dscheck.checker.notation.bytecode import may_catch, may_need_builtin_classes
 from dscheck.checker.notation.code_index.flows import Flows
 from dscheck.checker.notation.code_index.handlers import (
     are_handlers_explicit,
@@ -20,6 +20,7 @@ from dscheck.checker.notation.code_index.libraries import find_module, find_pack
 from dscheck.checker.notation.code_index.model_code import ModelCode
 from dscheck.checker.notation.code_index.references import Kind
 from dscheck.checker.notation.code_names import (
+    REJECTIONS,
     is_generated_method,
     may_catch_rejection,
     may_inspect_proxy,
@@ -127,7 +128,7 @@ class ProxyUses:
         for function in self._functions:
             if id(function) in self._code.references.gaps or may_inspect_proxy(function.__code__):
                 targets[function] = None
-            elif may_catch_rejection(function.__code__) and self._has_rejecting_library:
+            elif self._may_catch_rejection(function) and self._has_rejecting_library:
                 guarded = self._list_guarded_statements(function)
                 if guarded != []:
                     targets[function] = guarded
@@ -151,10 +152,19 @@ class ProxyUses:
 
     # -- handlers that may hide a rejection
 
+    def _may_catch_rejection(self, function: FunctionType) -> bool:
+        return may_catch_rejection(function.__code__) or self._catches_by_alias(function)
+
+    def _catches_by_alias(self, function: FunctionType) -> bool:
+        """Return whether it may have `except ERRORS`, with a constant such as `(OSError, TypeError)`."""
+        references = self._code.references.list_from(function)
+        aliases = {one.name for one in references if _has_rejection(one.value)} - REJECTIONS
+        return bool(aliases) and may_catch(function.__code__, frozenset(aliases))
+
     def _list_guarded_statements(self, function: FunctionType) -> list[ast.stmt] | None:
         """Return the statements in which the function may hide a rejection; None for all."""
         found = find_definition(function.__code__)
-        if found is None or not are_handlers_explicit(found[0]):
+        if found is None or not are_handlers_explicit(found[0]) or self._catches_by_alias(function):
             return None
         shadowed = {*function.__globals__, *_list_locals(function)}
         blocks = [block for block in list_guarded(found[0]) if self._may_get_variable(block, function)]
@@ -179,6 +189,9 @@ class ProxyUses:
 
     def _may_reject_implicitly(self, block: list[ast.stmt]) -> bool:
         """Return whether a special method, or a property that the block names, may call such a library."""
+        has_item = any(isinstance(node, ast.Subscript) for one in block for node in ast.walk(one))
+        if has_item and any("defaultdict" in used_names(one.__code__) for one in self._functions):
+            return True  # its factory may be any function
         names = {node.attr for one in block for node in ast.walk(one) if isinstance(node, ast.Attribute)}
         for function in self._functions:
             name = self._code.with_setup[id(function)].name
@@ -243,6 +256,11 @@ class ProxyUses:
             return value.__objclass__ in (list, dict, set, deque)
         module = find_module(value)
         return self._code.is_library(module) and find_package(module).lstrip("_") not in packages
+
+
+def _has_rejection(value: Any) -> bool:
+    classes = value if type(value) is tuple else (value,)
+    return any(type(cls) is type and cls.__name__ in REJECTIONS for cls in classes)
 
 
 def _list_locals(function: FunctionType) -> set[str]:
