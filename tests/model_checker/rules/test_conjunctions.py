@@ -96,6 +96,50 @@ def test_other_forms_of_a_conjunction_are_split(name):
     assert explore(Forms(limit=3), properties=[name], symmetry="off").verdict is Verdict.VIOLATED
 
 
+REGISTERED = []
+
+
+def check_registered():
+    assert sum(worker.jobs for worker in REGISTERED) < 11
+
+
+class Checked(Workers):
+    def setup(self):
+        super().setup()
+        REGISTERED[:] = self.workers
+
+    def check(self):
+        assert sum(worker.jobs for worker in self.workers) < 11
+
+
+class Preludes(Checked):
+    @always
+    def by_super(self):
+        super().check()
+        return self.are_below(4)
+
+    @always
+    def by_helper(self):
+        check_registered()
+        return self.are_below(4)
+
+    @always
+    def by_global(self):
+        assert sum(worker.jobs for worker in REGISTERED) < 11
+        return self.are_below(4)
+
+    @always
+    def by_locals(self):
+        locals()["self"].check()
+        return self.are_below(4)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["by_super", "by_helper", "by_global", "by_locals"])
+def test_a_first_statement_that_reaches_the_state_without_self_is_kept(name):
+    assert explore(Preludes(), properties=[name], symmetry="off").verdict is Verdict.INVALID
+
+
 def test_an_error_in_a_selection_is_not_skipped():
     class Dividing(Model):
         members: set = var({1})

@@ -92,6 +92,21 @@ def test_other_forms_of_a_choice_are_narrowed(cls):
     assert (result.states, result.transitions, count_runs(result, "finish")) == (64, 6 * 32, 6 + 1 + 6)
 
 
+class Shadowing(Jobs):
+    @action
+    def finish(self):
+        self.queued.remove(choose(self.queued))
+        self.queued.discard(choose(self.list_options(0)))
+
+    def list_options(self, limit):
+        return [job for job in filter(lambda job: job == 0 or job > limit, range(3)) for limit in (9,)]
+
+
+def test_a_later_clause_does_not_capture_a_name_of_a_selection():
+    expected = explore(Shadowing(), direct="on", compile="off")
+    assert explore(Shadowing(), **TRACKED).transitions == expected.transitions
+
+
 def test_an_action_of_a_node_is_narrowed_whatever_the_special_methods_of_the_model_do():
     class Scheduler(Node):
         queued: set = var(set())

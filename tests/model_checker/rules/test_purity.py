@@ -11,7 +11,7 @@ from model_checker.plain_python.comparison import load_model
 pytestmark = pytest.mark.slow
 
 SOURCE = """
-import functools, heapq, itertools, logging, math, operator
+import functools, heapq, itertools, logging, math, operator, sys
 from collections import Counter
 from dataclasses import dataclass, replace
 
@@ -67,6 +67,7 @@ PURE = [
     "return ','.join(str(n) for n in self.sizes).upper(), '{}'.format(1)",
     "return replace(Size(1), number=2), measure(self.sizes), double(2)",
     "if LOG.isEnabledFor(logging.DEBUG):\n    LOG.debug('%s', self.sizes)",
+    "print(self.sizes, end='')\nprint(file=sys.stderr)",
     "total = 0\nfor n in self.sizes:\n    total += n\nreturn total",
     "try:\n    return self.sizes[2]\nexcept (IndexError, KeyError):\n    return 0",
     "large = (n for n in self.sizes if n)\nreturn all(large)",
@@ -82,6 +83,10 @@ IMPURE = [
     "rest = itertools.islice(self.sizes, 2)\nreturn any(rest) and any(rest)",
     "rest = max((n for n in self.sizes), (), key=bool)\nreturn any(rest) and any(rest)",
     "[rest] = map(iter, [self.sizes])\nreturn any(rest) and any(rest)",
+    "[rest] = list(itertools.tee(self.sizes, 1))\nreturn any(rest) and any(rest)",
+    "_, rest = next(itertools.groupby(self.sizes))\nreturn any(rest) and any(rest)",
+    "print(1, file=self)",
+    "print(1, **{'file': self})",
     "sizes = self.sizes\nsizes += [1]",
     "try:\n    return self.sizes[2]\nexcept BaseException:\n    return 0",
     "try:\n    return self.sizes[2]\nfinally:\n    return 0",
@@ -103,3 +108,16 @@ def list_pure():
 @pytest.mark.parametrize("body", [*PURE, *IMPURE])
 def test_a_function_is_pure_unless_one_part_can_affect_another(body):
     assert (body in list_pure()) == (body in PURE)
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "class Clearing(logging.Handler):\n    def emit(self, record):\n        record.msg.clear()",
+        "LOG = logging.Logger('own')\nLOG.error = list.clear",
+    ],
+)
+def test_logging_is_impure_if_it_may_run_the_code_of_the_model(setting):
+    method = "\n    def log(self):\n        LOG.error(self.sizes)\n"
+    with load_model(SOURCE + method + setting) as cls:
+        assert not Purity(cls()).is_pure(cls.log)

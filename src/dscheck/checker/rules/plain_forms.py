@@ -18,7 +18,7 @@ from contextlib import suppress
 from types import ModuleType
 from typing import Any, Final
 
-from dscheck.checker.rules.python_functions import resolve_global
+from dscheck.checker.rules.python_functions import MODULES, find_behavior, resolve_global
 from dscheck.checker.rules.variants import Definition
 from dscheck.common.generated_code import fill_expression, map_children, replace_fields
 from dscheck.common.syntax import list_bound_names, list_parameters
@@ -80,7 +80,7 @@ class Simplifier:
         """
         for count in reversed(range(1, len(body))):
             prelude, rest = body[:count], body[count:]
-            if any(isinstance(node, ast.Return | ast.Global | ast.Nonlocal) for node in _walk(prelude)):
+            if not self._is_closed(prelude):
                 continue
             own = _list_names(prelude) | {*list_bound_names(prelude)}
             shared = {name for name in own & _list_names(rest) if not self._is_library(name)}
@@ -88,6 +88,21 @@ class Simplifier:
             if not shared and own.isdisjoint([*list_parameters(self._definition.node), *captured]):
                 return rest
         return body
+
+    def _is_closed(self, block: list[ast.stmt]) -> bool:
+        """Return whether a block uses only its own locals, and parts of Python that cannot find the model."""
+        bound = {name for node in _walk(block) for name in list_bound_names([node])}
+        for node in _walk(block):
+            match node:
+                case ast.Return() | ast.Global() | ast.Nonlocal():
+                    return False
+                case ast.Import(aliases) if not all(alias.name in MODULES for alias in aliases):
+                    return False
+                case ast.ImportFrom(module, _, level) if level or module not in MODULES:
+                    return False
+                case ast.Name(name) if name not in bound and not _is_known(self._resolve(node)):
+                    return False
+        return True
 
     def _is_library(self, name: str) -> bool:
         return self._definition.is_builtin(name) or type(self._resolve(ast.Name(name))) is ModuleType
@@ -138,7 +153,7 @@ class Simplifier:
                 return replace_fields(node, iter=self._unwrap(iterable))
             case ast.GeneratorExp() | ast.ListComp() | ast.SetComp():
                 first, *others = node.generators
-                return replace_fields(node, generators=[_merge_selection(first), *others])
+                return replace_fields(node, generators=[_merge_selection(first, others), *others])
         return node
 
     def _unwrap(self, iterable: ast.expr) -> ast.expr:
@@ -192,12 +207,22 @@ class Simplifier:
         return None
 
 
-def _merge_selection(clause: ast.comprehension) -> ast.comprehension:
-    """Rewrite `for m in (m for m in X if test)`."""
+def _is_known(value: object) -> bool:
+    """Any other global may lead to a node, or may be assigned by a step."""
+    if type(value) is ModuleType:
+        return value.__name__ in MODULES
+    is_error = type(value) is type and issubclass(value, Exception)
+    return is_error or find_behavior(value) is not None
+
+
+def _merge_selection(clause: ast.comprehension, later: list[ast.comprehension]) -> ast.comprehension:
+    """Rewrite `for m in (m for m in X if test)`, unless a later clause binds a name of the test."""
     match clause:
         case ast.comprehension(
             ast.Name(outer), ast.GeneratorExp(ast.Name(item), [ast.comprehension(ast.Name(name)) as inner])
-        ) if outer == item == name:
+        ) if outer == item == name and _list_names(inner.ifs).isdisjoint(
+            _list_names([one.target for one in later])
+        ):
             # The filter of neither loop applies: it is derived from the source, where they are separate.
             target = ast.copy_location(ast.Name(name, ast.Store()), fill_expression(name, inner.target))
             return replace_fields(inner, target=target, ifs=[*inner.ifs, *clause.ifs])

@@ -86,6 +86,8 @@ class Behavior:
     """Whether it may return before the end of such an argument, unless it is lazy."""
     may_be_endless: bool = False
     """Whether the iterator that it returns may never end."""
+    has_iterators: bool = False
+    """Whether its result contains iterators, which outlive a function that consumes the result."""
     calls: tuple[int | str, ...] = ()
     """The positions and keywords of the arguments that it calls."""
     effect: Effect = Effect.NONE
@@ -219,9 +221,9 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
         "count": Behavior(_items(Iterator, Number | Argument), may_be_endless=True),
         "repeat": Behavior(_items(Iterator, Argument), may_be_endless=True),
         "accumulate": Behavior(_items(Iterator, Any), _FIRST, calls=(1, "func")),
-        "groupby": Behavior(_items(Iterator, Any), _FIRST, calls=(1, "key")),
+        "groupby": Behavior(_items(Iterator, Any), _FIRST, has_iterators=True, calls=(1, "key")),
         "chain.from_iterable": Behavior(_items(Iterator, Any), _FIRST),
-        "tee": Behavior(_items(tuple, _ITEMS), _FIRST),
+        "tee": Behavior(_items(tuple, _ITEMS), _FIRST, has_iterators=True),
     },
     "functools": {"reduce": Behavior(Item | Argument | Returned, _SECOND, calls=(0,))},
     "heapq": {
@@ -298,12 +300,12 @@ def resolve_global(node: ast.expr, find_name: Callable[[str], object]) -> object
     return None
 
 
-_MODULES: Final = tuple(dict.fromkeys(owner.partition(":")[0] for owner in _TABLE))
+MODULES: Final = tuple(dict.fromkeys(owner.partition(":")[0] for owner in _TABLE))
 
 
 def _list_imported() -> tuple[str, ...]:
     """A model cannot have a function of any other module, and importing them all would slow each start."""
-    return tuple(filter(sys.modules.__contains__, _MODULES))
+    return tuple(filter(sys.modules.__contains__, MODULES))
 
 
 @cache

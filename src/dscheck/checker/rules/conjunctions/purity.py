@@ -78,13 +78,28 @@ class Purity:
         self._seen: set[tuple[FunctionType, bool]] = set()
         self.rejected: ast.AST | None = None
         """The innermost node because of which the last check has failed, if a node was the reason."""
-        modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
+        modules = {sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes)}
         files = {getattr(module, "__file__", None) or "" for module in modules}
         files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
         # Reading a defaultdict changes it.
         self._has_defaults = any(type(visit.value) is defaultdict for visit in code.reached.values()) or any(
             "defaultdict" in file.used_names for file in filter(None, map(read_model_file, files))
         )
+        self._has_own_logging = any(
+            self._extends_logging(value)
+            for module in filter(None, modules)
+            for value in vars(module).values()
+        )
+
+    def _extends_logging(self, value: object) -> bool:
+        """Return whether it is a user's class of handlers or the like, or a logger with a replaced method."""
+        if (logging := sys.modules.get("logging")) is None:
+            return False
+        if issubclass(type(value), logging.Logger):
+            return any(map(callable, vars(value).values()))
+        bases = (logging.Filterer, logging.Filter, logging.Formatter)
+        is_subclass = type(value) is type and issubclass(value, bases)
+        return is_subclass and not self._code.is_library(value.__module__)
 
     def is_pure(self, function: FunctionType) -> bool:
         return self._begin_check() and self._is_pure_function(function)
@@ -110,7 +125,9 @@ class Purity:
     def _allows_attribute(self, name: str, use: _Use) -> bool:
         members = list(filter(callable, map(_unwrap_member, self._code.list_by_name(name))))
         methods = list_behaviors(name, only_methods=True)
-        is_known = name in _OF_NOTATION or (methods and all(_allows_behavior(one, use) for one in methods))
+        is_known = name in _OF_NOTATION or (
+            methods and all(self._allows_behavior(one, use) for one in methods)
+        )
         if not is_known and (name in _OF_CONTAINERS or (use is not _Use.READ and not members)):
             return False
         # The functions that one of Python's gets are checked only if its call is resolved.
@@ -189,6 +206,8 @@ class Purity:
                 return is_passed or isinstance(parent, ast.keyword)
             case ast.GeneratorExp():
                 return _consumes(parent, node, scope)
+            case ast.Call(function) if _resolve(function, scope) is print and _may_write_to_object(node):
+                return False
             case ast.Call(function) if _resolve(function, scope) is itemgetter:
                 return True
         return use is _Use.READ
@@ -202,7 +221,7 @@ class Purity:
         if any(value is function for function in (replace, copy, deepcopy)):
             return all(map(self._is_pure_function, self._list_initializers()))
         if behavior := find_behavior(value):
-            return value is not next and _allows_behavior(behavior, use)
+            return value is not next and self._allows_behavior(behavior, use)
         if type(value) is _lru_cache_wrapper:
             return self._allows_object(value.__wrapped__, _Use.CALLED)
         if isinstance(value, FunctionType):
@@ -216,12 +235,18 @@ class Purity:
     def _list_initializers(self) -> list[FunctionType]:
         return [one for one in self._code.functions if one.__name__ == "__post_init__"]
 
+    def _allows_behavior(self, behavior: Behavior, use: _Use) -> bool:
+        if behavior.effect is Effect.OUTPUT:  # no part of the code can read what another has written
+            return not self._has_own_logging
+        if not behavior.is_pure or behavior.may_be_endless or behavior.has_iterators:
+            return False
+        return not behavior.is_lazy or use is not _Use.CALLED
 
-def _allows_behavior(behavior: Behavior, use: _Use) -> bool:
-    """No part of the code can read what another has written to a log."""
-    if behavior.effect is Effect.CHANGES_FIRST or behavior.may_be_endless:
-        return False
-    return not behavior.is_lazy or use is not _Use.CALLED
+
+def _may_write_to_object(call: ast.Call) -> bool:
+    """Test a call of `print`, whose file may be one of the model's objects."""
+    files = [keyword.value for keyword in call.keywords if keyword.arg in ("file", None)]
+    return any(ast.unparse(file) not in ("sys.stdout", "sys.stderr") for file in files)
 
 
 def _resolve(node: ast.expr, scope: dict[str, object]) -> object:

@@ -209,7 +209,7 @@ def _is_used_up(source: Source, iterator: ast.expr, outer: _OuterNames) -> bool:
     """Return whether an iterator goes to a function of Python that does not keep it, or to a `*`."""
     match source.parents[iterator]:
         case ast.Call(function) as call if behavior := find_behavior(resolve_global(function, outer.find)):
-            if behavior.is_pure and iterator in list_iterated(call, behavior):
+            if behavior.is_pure and not behavior.has_iterators and iterator in list_iterated(call, behavior):
                 return not behavior.is_lazy or _is_used_up(source, call, outer)
         case ast.Call(ast.Attribute(ast.Constant(str()), "join")) | ast.Starred():
             return True
