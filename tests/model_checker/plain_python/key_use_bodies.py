@@ -219,6 +219,8 @@ HARMLESS = [
 ]
 
 OBSERVING = [
+    "try:\n    for k in d:\n        e[k] = 1\n        if d[k] == 1: late\n"
+    "except NameError:\n    return e\nlate = 0",
     "keys = (k for k in d)\nreturn next(keys)",
     "keys = (k for k in d)\nany(keys)\nreturn set(keys)",
     "keys = iter(d)\nfor _ in SIZES[:2]:\n    for k in keys:\n        s.add(k)\n        break\nreturn s",

@@ -182,3 +182,26 @@ def test_an_invariant_may_raise_or_be_false_in_either_order(line, observes):
 """
     with load_model(MODEL + methods) as cls:
         assert KeyUses(search(cls)).observers == ({"holds"} if observes else set())
+
+
+@pytest.mark.slow
+def test_a_log_may_observe_an_order_if_it_runs_the_code_of_the_model():
+    method = """
+    @action
+    def use(self):
+        require(self.is_asked)
+        LOG.error(self.held, keys := [])
+        self.answer = keys
+"""
+    logger = """
+import logging
+
+class Copying(logging.Handler):
+    def emit(self, record):
+        record.args[0].extend(record.msg)
+
+LOG = logging.Logger("own")
+LOG.addHandler(Copying())
+"""
+    with load_model(logger + MODEL + method) as cls:
+        assert "Uses.held" in KeyUses(search(cls)).labels

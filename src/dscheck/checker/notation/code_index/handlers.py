@@ -26,7 +26,7 @@ _INERT_NODES: Final = (
 
 def list_guarded(definition: ast.AST) -> list[list[ast.stmt]]:
     """Return the bodies of its `try` and `with suppress(...)` statements that may hide a rejection."""
-    blocks = []
+    blocks: list[list[ast.stmt]] = []
     for node in ast.walk(definition):
         match node:
             case ast.Try() | ast.TryStar() if any(map(_has_jump, node.finalbody)):  # it drops any exception

@@ -226,6 +226,20 @@ class ModelCode:
         gaps = {text for address, text in self.references.gaps.items() if address in self.reached}
         return sorted(gaps | {_TOO_MANY_PARTS} if self._has_too_many_parts else gaps)
 
+    @cached_property
+    def has_own_logging(self) -> bool:
+        """Whether a logger may run the user's code: a handler or the like, or a replaced method."""
+        if (logging := sys.modules.get("logging")) is None:
+            return False
+        names = {cls.__module__ for cls in self.list_classes(self.with_classes)} & sys.modules.keys()
+        namespaces = [vars(sys.modules[name]) for name in names if not self.is_library(name)]
+        bases = (logging.Filterer, logging.Filter, logging.Formatter)
+        if any(issubclass(cls, bases) for one in namespaces for cls in list_defined_classes(one)):
+            return True
+        holders = (*namespaces, logging.root.manager.loggerDict)
+        loggers = (value for one in holders for value in one.values() if type(value) is logging.Logger)
+        return any(callable(value) for logger in loggers for value in vars(logger).values())
+
     def list_modules(self) -> set[str]:
         """Return the modules of all that steps and properties can reach, or may import."""
         references = (*self._stored, *self.iter_references(self.reached))

@@ -78,28 +78,13 @@ class Purity:
         self._seen: set[tuple[FunctionType, bool]] = set()
         self.rejected: ast.AST | None = None
         """The innermost node because of which the last check has failed, if a node was the reason."""
-        modules = {sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes)}
+        modules = (sys.modules.get(cls.__module__) for cls in code.list_classes(code.with_classes))
         files = {getattr(module, "__file__", None) or "" for module in modules}
         files |= {function.__code__.co_filename for function in code.list_functions(code.with_setup)}
         # Reading a defaultdict changes it.
         self._has_defaults = any(type(visit.value) is defaultdict for visit in code.reached.values()) or any(
             "defaultdict" in file.used_names for file in filter(None, map(read_model_file, files))
         )
-        self._has_own_logging = any(
-            self._extends_logging(value)
-            for module in filter(None, modules)
-            for value in vars(module).values()
-        )
-
-    def _extends_logging(self, value: object) -> bool:
-        """Return whether it is a user's class of handlers or the like, or a logger with a replaced method."""
-        if (logging := sys.modules.get("logging")) is None:
-            return False
-        if issubclass(type(value), logging.Logger):
-            return any(map(callable, vars(value).values()))
-        bases = (logging.Filterer, logging.Filter, logging.Formatter)
-        is_subclass = type(value) is type and issubclass(value, bases)
-        return is_subclass and not self._code.is_library(value.__module__)
 
     def is_pure(self, function: FunctionType) -> bool:
         return self._begin_check() and self._is_pure_function(function)
@@ -237,7 +222,7 @@ class Purity:
 
     def _allows_behavior(self, behavior: Behavior, use: _Use) -> bool:
         if behavior.effect is Effect.OUTPUT:  # no part of the code can read what another has written
-            return not self._has_own_logging
+            return not self._code.has_own_logging
         if not behavior.is_pure or behavior.may_be_endless or behavior.has_iterators:
             return False
         return not behavior.is_lazy or use is not _Use.CALLED

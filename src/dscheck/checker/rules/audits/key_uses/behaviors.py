@@ -72,6 +72,8 @@ def _check_arguments(behavior: Behavior, call: Call) -> None:
 
 def _write_output(code: Expressions, call: Call) -> Value:
     """No method reads what it writes, so it may show any order."""
+    if code.heap.stored.layout.code.has_own_logging:
+        raise UnknownUseError
     shown = frozenset(one for one in call.given if not _is_stream(one) and one.constant is not BaseException)
     if has_unknown(code.heap.list_reachable(shown)) or not all(
         map(_is_stream, call.keywords.get("file", ()))

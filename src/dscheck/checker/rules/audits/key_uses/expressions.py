@@ -264,6 +264,8 @@ class Expressions(ABC):
     def _load_local(self, scope: Scope, name: str) -> Value:
         heap = self.heap
         if name not in scope.current or (scope.frame, name) in heap.unstable:
+            if any(issubclass(UnboundLocalError, attempt.caught) for attempt in heap.attempts):
+                heap.fail(UnboundLocalError)
             heap.observe_local(scope.frame, name)
             return heap.read(scope.frame, name)
         value = scope.current[name]
