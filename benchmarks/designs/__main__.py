@@ -19,8 +19,7 @@ _SIZES: Final = (
     "--clients 2",
     "--clients 1 --crashes 1",
     "--clients 1 --losses 1",
-    "--clients 2 --crashes 1",
-    "--clients 2 --losses 1",
+    "--clients 2 --crashes 1 --losses 1",
 )
 _HOLDS_OR_UNDECIDED: Final = (0, 3)
 

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextvars
+import gc
 import inspect
 import itertools
 import re
@@ -224,6 +225,13 @@ def test_the_outcomes_are_those_of_asyncio(case, tmp_path):
 def test_the_outcomes_include_those_of_asyncio(case, tmp_path):
     ours, real = list_outcomes({"first": INCLUDED[case]}, tmp_path / "subject.py")
     assert ours >= real
+
+
+@pytest.fixture(scope="module", autouse=True)
+def collect_dropped_coroutines():
+    """A refused model may leave one in a cycle. It must be collected while its warning is ignored."""
+    yield
+    gc.collect()
 
 
 def closed_coroutine():
