@@ -69,7 +69,7 @@ def test_operands_in_variables(group):
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("in_variables", [False, True])
 def test_two_workers_reach_the_states_of_cpython(in_variables):
-    cases = [case for group in CASES for case in list_cases(group)[1::8]]
+    cases = [case for group in CASES for case in list_cases(group)[2::8]]
     assert_agreement(cases, ("workers",), in_variables=in_variables)
 
 

@@ -58,6 +58,8 @@ from dscheck.checker.rules.audits.key_uses.syntax import (
 from dscheck.common.errors import ModelError
 from dscheck.common.syntax import Comprehension
 
+_MAX_PASSES: Final = 100
+"""A method needs only a few, unless each pass makes a new summary of some constant."""
 _RESULTS: Final[dict[type, type]] = {
     ast.ListComp: list,
     ast.SetComp: set,
@@ -87,12 +89,13 @@ class Interpreter(Inliner):
         self.delegations.add(call.site)
         if self._is_invariant:
             self._required[0, call.site] = True
-        while True:
+        for _ in range(_MAX_PASSES):
             growth = self.heap.growth
             use_result(self.call(self.heap.stored.summarize([self.scope.function]), call))
             apply_unknown_code(self)
             if self.heap.growth == growth:
                 return
+        raise UnboundedUseError
 
     def evaluate_control(self, node: ast.expr) -> Value:
         heap = self.heap
@@ -370,7 +373,7 @@ class Interpreter(Inliner):
         for owner in self.evaluate(target.value) - NONE:
             member = heap.stored.list_members(owner.cls).get(target.attr)
             if hasattr(member, "__set__") and not inspect.ismemberdescriptor(member):
-                heap.escape(only(owner) | value | heap.stored.summarize([member]))
+                heap.escape(only(owner) | value | heap.summarize(id(member), [member]))
             else:
                 heap.write(owner, target.attr, value, mode)
         heap.fail(AttributeError, TypeError, ModelError)
