@@ -19,14 +19,13 @@ _SIZES: Final = (
     "--clients 2",
     "--clients 1 --crashes 1",
     "--clients 1 --losses 1",
-    "--clients 2 --crashes 1 --losses 1",
 )
 _HOLDS_OR_UNDECIDED: Final = (0, 3)
 
 
 def _format_search(command: Sequence[str], runs: int) -> str:
     """Return the cells for the states and the CPU seconds."""
-    results = [measure(command, _HOLDS_OR_UNDECIDED) for _ in range(runs)]
+    results = [measure(command, _HOLDS_OR_UNDECIDED, capture_errors=True) for _ in range(runs)]
     result = json.loads(results[0][0])
     prefix = "" if result["verdict"] == "holds" else "over "
     seconds = median(cost.cpu for _, cost in results)
@@ -44,7 +43,7 @@ def main() -> None:
     args = parser.parse_args()
     if args.runs < 1:
         parser.error("--runs must be positive")
-    print("| size | states | CPU s | with `--merge-steps off` | CPU s |\n|---|--:|--:|--:|--:|")
+    print("| size | states | CPU s | with `--merge-steps on` | CPU s |\n|---|--:|--:|--:|--:|")
     for size in _SIZES:
         command = [
             *args.dscheck,
@@ -57,7 +56,7 @@ def main() -> None:
             args.time,
         ]
         command += ["--no-progress", "--json", "-"]
-        cells = (_format_search([*command, "--merge-steps", mode], args.runs) for mode in ("auto", "off"))
+        cells = (_format_search([*command, "--merge-steps", mode], args.runs) for mode in ("auto", "on"))
         print(f"| `{size}` | {' | '.join(cells)} |", flush=True)
 
 

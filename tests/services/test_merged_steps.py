@@ -140,6 +140,13 @@ def test_a_large_search_starts_again_with_merged_steps(monkeypatch):
     assert explore(model, depth=100).states == explore(model, merge_steps="off").states == full.states
 
 
+def test_a_search_with_symmetry_reduction_starts_again_too(monkeypatch):
+    monkeypatch.setattr(merging, "AUTO_THRESHOLD_STATES", 20)
+    merged, result = (explore(Increments(size=4), symmetry="on", merge_steps=one) for one in ("on", "auto"))
+    assert result.has_merged_steps
+    assert (result.states, result.symmetry.visited) == (merged.states, merged.symmetry.visited)
+
+
 def test_a_search_without_local_steps_does_not_start_again(monkeypatch):
     class Shares(Base):
         @process

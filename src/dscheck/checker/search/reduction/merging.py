@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.bytecode import list_bound_names, may_have_string
 from dscheck.checker.notation.formulas import StepTest
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.search.forecast import forecast_states
 from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError
 
@@ -22,11 +23,12 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.request import Request
 
-AUTO_THRESHOLD_STATES: Final = 200_000
+AUTO_THRESHOLD_STATES: Final = 1_000_000
 USUAL_FACTOR: Final = 10
 """By about this factor, the merging divides the states."""
 RETRY_FACTOR: Final = 4
 """If it does not pay yet, as before the last crash, it is tried again with this many times the states."""
+_MIN_GROWTH: Final = 2
 _SAMPLE_SIZE: Final = 32
 _MIN_SHARE: Final = 0.25
 _OPTIONS: Final = ("depth", "states", "walks", "coverage", "cluster")
@@ -52,7 +54,9 @@ def plan_merging(system: System, request: Request, *, has_checkpoint: bool) -> i
 
 
 def is_worth_merging(system: System, search: Search, report: Report) -> bool:
-    """Return whether enough states of the last complete level of a paused search have a local step."""
+    """Return whether a paused search is far from its end, and its last complete level has local steps."""
+    if forecast_states(report.stored[:-1]) < _MIN_GROWTH * sum(report.stored):
+        return False
     start, size = sum(report.stored[:-2]), report.stored[-2:][0]
     sample = (search.state(start + size * part // _SAMPLE_SIZE) for part in range(_SAMPLE_SIZE))
     return system.count_with_local_steps(sample) >= _MIN_SHARE * _SAMPLE_SIZE
