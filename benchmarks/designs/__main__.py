@@ -25,7 +25,7 @@ _HOLDS_OR_UNDECIDED: Final = (0, 3)
 
 def _format_search(command: Sequence[str], runs: int) -> str:
     """Return the cells for the states and the CPU seconds."""
-    results = [measure(command, _HOLDS_OR_UNDECIDED, capture_errors=True) for _ in range(runs)]
+    results = [measure(command, _HOLDS_OR_UNDECIDED) for _ in range(runs)]
     result = json.loads(results[0][0])
     prefix = "" if result["verdict"] == "holds" else "over "
     seconds = median(cost.cpu for _, cost in results)
