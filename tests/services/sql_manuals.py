@@ -197,7 +197,7 @@ class ClosedBatch(OnPostgres):
 class TableLock(OnPostgres):
     """Table-Level Locks: two clients lock a table in SHARE mode, and then write to it."""
 
-    left_out = "table and advisory locks"
+    left_out = "table locks"
     columns = (("credits", "amount"),)
     schema = (
         "CREATE TABLE credits (id serial PRIMARY KEY, amount int)",

@@ -77,9 +77,9 @@ class ManualServer(Server):
             return result
         return result if text.removeprefix("BEGIN; ").startswith("SELECT") else None
 
-    def _are_blocked(self, connections):
+    def are_blocked(self, connections):
         """A single client waits for no lock, and may be restarting the server."""
-        return len(self._program.clients) > 1 and super()._are_blocked(connections)
+        return len(self._program.clients) > 1 and super().are_blocked(connections)
 
     def _observe(self, results):
         seen = tuple(tuple(result for result in client if result is not None) for client in results)

@@ -11,6 +11,8 @@ from dscheck import Model, always
 from dscheck.services import MariaDB, Postgres
 from model_checker.plain_python.comparison import Comparison, load_model
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*finally. block:SyntaxWarning")  # from Python 3.14 on
+
 SOURCE = """
 import collections, contextlib, functools, heapq, json, logging, math, operator
 from dataclasses import dataclass

@@ -14,6 +14,8 @@ from dscheck.checker.rules.system import System
 from model_checker.plain_python.comparison import load_model
 from model_checker.plain_python.key_use_bodies import HARMLESS, OBSERVING, PRELUDE, generate_body
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*finally. block:SyntaxWarning")  # from Python 3.14 on
+
 MODEL = """
 from contextlib import suppress
 

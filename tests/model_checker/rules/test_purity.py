@@ -8,7 +8,7 @@ import pytest
 from dscheck.checker.rules.conjunctions.purity import Purity
 from model_checker.plain_python.comparison import load_model
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*finally. block:SyntaxWarning")]
 
 SOURCE = """
 import functools, heapq, itertools, logging, math, operator, sys
