@@ -702,6 +702,10 @@ class Search:
         """Look for a finite path that violates a formula, in a search that has stopped with "states"."""
     def state(self, index: int) -> list[int]:
         """Return the slot values of a stored state."""
+    def list_states(self, count: int) -> list[list[int]]:
+        """Return the first states. This is much faster than a call of `state` for each."""
+    def list_edges(self, count: int) -> list[list[tuple[int, int]]]:
+        """Return the tree and the target of each step from each of the first states."""
     def find_uncovered(self, trees: list[int], start: int, end: int) -> int | None:
         """Return the first stored state in a range in which one of these trees lacks a footprint."""
     def may_contain(self, state: list[int]) -> bool:

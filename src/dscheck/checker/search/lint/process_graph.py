@@ -68,7 +68,7 @@ class ProcessGraph:
         self.expanded = count - report.stored[-1] if report.stop == "depth" else count
         """The states from this number on are at the limit of the depth."""
         self._width = len(list(slots.all()))
-        self.states = [pad_state(state, self._width) for state in map(search.state, range(count))]
+        self.states = [pad_state(state, self._width) for state in search.list_states(count)]
         self.slots = {place: slots[place].number for place in layout.processes.places}
         self.fault_slots = [
             slots[place].number
@@ -86,10 +86,10 @@ class ProcessGraph:
         trees = self.system.trees("action", "receive")
         owners = {tree: list(self._list_owners(tree)) for tree in trees}
         shared = self._number_shared_data()
-        for source in range(self.expanded):
-            if not (steps := search.successors(source)):
+        for source, steps in enumerate(search.list_edges(self.expanded)):
+            if not steps:
                 self.terminal.add(source)
-            for tree, _, target in steps:
+            for tree, target in steps:
                 self._predecessors[target].append(source)
                 places = owners.get(tree, ())
                 for place in self._select_moved(places, source, target) if len(places) > 1 else places:
