@@ -6,7 +6,8 @@ Both run on supervised machines, each of which has a copy of the folder at the p
     crash           the entry point: tests the command and the check without a fault, and then each fault
     request         its options
     commands        the command lines and their environment
-    folders         the content of a folder, in memory
+    contents        the content of a folder, as its differences from the user's
+    folders         the user's folder
     machine         a machine with such a folder
     runs            runs the command, and lists its operations and points
     selection       chooses the points, if there are too many

@@ -7,12 +7,13 @@ import stat
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_size
+from dscheck.simulation.crash.contents import Content
+from dscheck.simulation.crash.contents import is_within as is_within
 from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.server import Entries, Entry
 
@@ -26,7 +27,7 @@ class Folder:
 
     path: Path
     """It is absolute, and leads through no symbolic link."""
-    entries: dict[str, Entry] = field(default_factory=dict)
+    names: dict[str, Entry] = field(default_factory=dict)
     times: dict[str, int] = field(default_factory=dict)
     """When each entry was modified, in nanoseconds."""
     special_files: list[str] = field(default_factory=list)
@@ -68,21 +69,33 @@ class Folder:
         else:
             self.special_files.append(name)
             return
-        self.entries[name], self.times[name] = Entry(status.st_mode, content), status.st_mtime_ns
+        self.names[name], self.times[name] = Entry(status.st_mode, content), status.st_mtime_ns
+
+    @property
+    def entries(self) -> Content:
+        return Content(self)
+
+    def read_entry(self, name: str) -> Entry:
+        return self.names[name]
+
+    def has_entry(self, name: str, entry: Entry) -> bool:
+        return self.names.get(name) == entry
+
+    def list_within(self, name: str) -> list[str]:
+        return [other for other in self.names if is_within(other, name)]
 
     def list_changes(self, entries: Entries) -> list[str]:
         """Return the names that another content has added, changed or removed."""
-        names = self.entries.keys() | entries.keys()
-        return sorted(name for name in names if self.entries.get(name) != entries.get(name))
+        return sorted(self._compare(entries).changes)
 
     def compute_digest(self, entries: Entries) -> bytes:
         """Return a value that is equal only for equal contents."""
-        digest = sha256()
-        for name in self.list_changes(entries):
-            mode, content = entries.get(name, Entry(0, b""))
-            digest.update(b"%b\0%d %d\0" % (os.fsencode(name), mode, len(content)))
-            digest.update(content)
-        return digest.digest()
+        return self._compare(entries).digest
+
+    def _compare(self, entries: Entries) -> Content:
+        if isinstance(entries, Content):
+            return entries
+        return self.entries.update({**dict.fromkeys(self.names), **entries})
 
 
 def _walk(root: Path, prefix: str) -> Iterator[tuple[str, os.stat_result]]:
@@ -92,11 +105,6 @@ def _walk(root: Path, prefix: str) -> Iterator[tuple[str, os.stat_result]]:
         yield name, status
         if stat.S_ISDIR(status.st_mode):
             yield from _walk(root, f"{name}/")
-
-
-def is_within(name: str, folder: str) -> bool:
-    """Return whether a name is that of a folder, or of something in it."""
-    return name == folder or name.startswith(f"{folder}/")
 
 
 def write_folder(path: Path, entries: Entries) -> None:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import SECOND
+from dscheck.simulation.crash.contents import Content
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.program import Program
@@ -25,12 +26,12 @@ _MAX_TURN: Final = SECOND
 
 
 class FolderMachine(ServerMachine):
-    _entries: dict[str, Entry]
+    _content: Content
 
     def load(self, folder: Folder, entries: Entries) -> None:
         """Fill the working directory. The entries that equal those of the real folder keep their times."""
-        self._entries = dict(sorted(entries.items()))
-        self.write_files(self._entries, None)
+        self._content = folder.entries.update({**dict.fromkeys(folder.names), **entries})
+        self.write_files(self._content, None)
         unchanged = (name for name, entry in entries.items() if folder.entries.get(name) == entry)
         times = {name: folder.times[name] for name in unchanged}
         self._request(f"mount a copy of {folder.path}", ("move_working_folder", (str(folder.path), times)))
@@ -40,16 +41,16 @@ class FolderMachine(ServerMachine):
         self.forget_changes()
         self._request("watch a command", ("watch_stdout", ()))
 
-    def read_folder(self, written: Collection[str]) -> Entries:
+    def read_folder(self, written: Collection[str]) -> Content:
         """Return the present content. `written` has the files that were changed since the last call."""
         names = [f"./{name}" for name in (*written, *self.list_mapped_files())]
         changed, removed = self._request("read a command's files", ("take_changes", (names,)))
-        for name in removed:
-            self._entries.pop(name.removeprefix("./"), None)
+        changes: dict[str, Entry | None] = {name.removeprefix("./"): None for name in removed}
         for name, (mode, content, _) in changed.items():
             if name != ".":
-                self._entries[name.removeprefix("./")] = Entry(mode, content)
-        return dict(self._entries)
+                changes[name.removeprefix("./")] = Entry(mode, content)
+        self._content = self._content.update(changes)
+        return self._content
 
     def describe_unsynced(self) -> Any:
         """Return what `power_losses.Unsynced.parse` reads."""

@@ -1,0 +1,112 @@
+"""The content of a folder, as its differences from the user's folder.
+
+A command changes a few files of a folder that may have many. Each operation here costs only as much as the
+entries that differ, or that it names.
+
+    content = folder.entries.update({"a.tmp": Entry(mode, b"new")}).move("a.tmp", "a").remove("old")
+    content.changes    # {"a": Entry(mode, b"new"), "old": None, "old/1.txt": None}
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from hashlib import sha256
+from types import MappingProxyType
+from typing import Protocol
+
+from dscheck.simulation.machines.server import Entry
+
+Changes = Mapping[str, Entry | None]
+"""The new entry for each name, or None if it is removed."""
+
+
+class Original(Protocol):
+    """The entries from which a content starts, by relative paths such as `log/1.txt`."""
+
+    @property
+    def names(self) -> Mapping[str, object]: ...
+
+    def read_entry(self, name: str) -> Entry: ...
+
+    def has_entry(self, name: str, entry: Entry) -> bool: ...
+
+    def list_within(self, name: str) -> list[str]: ...
+
+
+class Content(Mapping[str, Entry]):
+    """An immutable mapping from names to entries. Iterating over it costs as much as the whole folder."""
+
+    def __init__(self, original: Original, changes: Changes = MappingProxyType({})) -> None:
+        self._original = original
+        self.changes = changes
+        """Only real differences, so equal contents have equal changes."""
+
+    def __getitem__(self, name: str) -> Entry:
+        if name not in self:
+            raise KeyError(name)
+        return self.changes.get(name) or self._original.read_entry(name)
+
+    def __contains__(self, name: object) -> bool:
+        if isinstance(name, str) and name in self.changes:
+            return self.changes[name] is not None
+        return name in self._original.names
+
+    def __iter__(self) -> Iterator[str]:
+        return (name for name in sorted({*self._original.names, *self.changes}) if name in self)
+
+    def __len__(self) -> int:
+        added = sum(name not in self._original.names for name in self.changes)
+        removed = sum(entry is None for entry in self.changes.values())
+        return len(self._original.names) + added - removed
+
+    def __eq__(self, other: object) -> bool:
+        return self.changes == other.changes if isinstance(other, Content) else super().__eq__(other)
+
+    def __hash__(self) -> int:
+        return hash(self.digest)
+
+    def update(self, changes: Changes) -> Content:
+        """Return the content with these entries set or removed. No other name is affected."""
+        merged = dict(self.changes)
+        for name, entry in changes.items():
+            if self._is_original(name, entry):
+                merged.pop(name, None)
+            else:
+                merged[name] = entry
+        return Content(self._original, merged)
+
+    def _is_original(self, name: str, entry: Entry | None) -> bool:
+        if entry is None:
+            return name not in self._original.names
+        return self._original.has_entry(name, entry)
+
+    def list_within(self, name: str) -> list[str]:
+        """Return the name, if it exists, and those of everything below it, in sorted order."""
+        changed = (other for other in self.changes if is_within(other, name))
+        return sorted(other for other in {*self._original.list_within(name), *changed} if other in self)
+
+    def remove(self, name: str) -> Content:
+        """Return the content without a name, and without everything below it. The name need not exist."""
+        return self.update(dict.fromkeys(self.list_within(name)))
+
+    def move(self, old: str, new: str) -> Content:
+        """Return the content after a rename, which replaces `new` and everything below it."""
+        moved = {new + name.removeprefix(old): self[name] for name in self.list_within(old)}
+        return self.remove(old).remove(new).update(moved)
+
+    @cached_property
+    def digest(self) -> bytes:
+        """A value that is equal only for equal contents of one folder."""
+        digest = sha256()
+        for name in sorted(self.changes):
+            mode, data = self.changes[name] or Entry(0, b"")
+            digest.update(b"%b\0%d %d\0" % (os.fsencode(name), mode, len(data)))
+            digest.update(data)
+        return digest.digest()
+
+
+def is_within(name: str, folder: str) -> bool:
+    """Return whether a name is that of a folder, or of something in it."""
+    return name == folder or name.startswith(f"{folder}/")
