@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, fields
 from functools import cache
 from typing import Any, Final
 
-REVISION: Final = 7
+REVISION: Final = 8
 """The revision of new plans."""
 
 
@@ -102,6 +102,10 @@ class Rules:
     """Before a rollback, a session may request what MariaDB or MySQL has kept of its transaction."""
     allows_backoff: bool = _since(7)
     """The time limits of the recovery phase grow with the longest fault."""
+
+    limits_syncs: bool = _since(8)
+    """A sync commits only the changes that it must cover. A power loss can undo any other change of a name or
+    a mode, also a deletion."""
 
 
 @cache

@@ -64,7 +64,7 @@ def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
 
 def test_stored_settings_without_a_revision_have_the_first() -> None:
     stored = Settings().to_json()
-    assert stored.pop("revision") == 7
+    assert stored.pop("revision") == REVISION
     assert Settings.from_json(stored).revision == 1
 
 
