@@ -11,6 +11,7 @@ import pytest
 
 from dscheck import Verdict, explore, follow, prove
 from dscheck.checker.catalogue import load_class, model_class
+from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.rules.system import System
 from dscheck.checker.search import walks
 from dscheck.common.errors import HiddenState
@@ -18,11 +19,11 @@ from dscheck.common.errors import HiddenState
 pytestmark = pytest.mark.slow
 
 TEMPLATE = """
-import heapq
+import collections, heapq, json, operator, statistics
 from collections import deque
 from dataclasses import dataclass, field
-from functools import reduce
-from itertools import chain, islice
+from functools import partial, reduce
+from itertools import chain, islice, starmap
 from typing import Literal
 
 from dscheck.checker.notation import *
@@ -47,6 +48,10 @@ class Group:
 class Ring(Group):
     def __iter__(self):
         yield from self.members  # ring
+
+
+class Route(list):
+    pass
 
 
 class Worker:
@@ -219,6 +224,16 @@ def test_a_dependence_is_undecided_under_strict(tmp_path):
         "require(next(iter(self.finite), 'a') == 'a')",
         "self.result = list(islice(Group(set('ab')).members, 1))",
         "heapq.heappush(self.log, next(iter(self.finite), 'a'))",
+        "self.result = deque(iterable=self.finite)",
+        "self.result = heapq.nsmallest(1, iterable=self.frozen, key=len)",
+        "self.result = partial(list, self.finite)()",
+        "self.result = partial(','.join)(self.open)",
+        "self.result = list(starmap(lambda *names: names, [self.frozen]))",
+        "self.result = max([self.frozen, {'b'}], key=tuple) == {'b'}",
+        "self.result = int.from_bytes({ord(name) for name in self.finite})",
+        "tally = collections.Counter(); tally.update(self.finite); self.result = list(tally)",
+        "_, [*self.result] = 1, self.frozen",
+        "self.result = [names for *_, [*names] in [(1, 2, self.finite)]]",
     ],
 )
 def test_a_step_that_shows_the_order_is_named(tmp_path, use):
@@ -241,6 +256,11 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
         "self.result = next(iter(self.finite)) if len(self.finite) == 1 else None",
         "self.result = 0\nwhile self.finite: self.result += ord(self.finite.pop())",
         "self.result = len(list({first, len, object()}))",
+        "self.result = dict(iterable=self.frozen)",
+        "self.open.update(self.finite)",
+        "self.result = json.dumps(sorted(self.finite))",
+        "self.result = statistics.mode([len(self.finite)])",
+        "(_, _), self.result = 'ab', self.frozen",
         "self.result = list(self.group.members) == list(self.group.members)",
         "self.nested = {0: {name: 1 for name in self.finite}}",
         "for name in self.finite: self.counts[name] = 1",
@@ -252,6 +272,23 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
     result = explore(write_model(tmp_path, use), deadlock=False)
     assert result.verdict is Verdict.HOLDS
     assert not [text for text in (*result.warnings, *result.account.assumptions) if "of a set" in text]
+
+
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize(
+    "use",
+    [
+        "self.result = statistics.multimode(self.finite)",
+        "self.result = operator.indexOf(self.finite, 'a') if 'a' in self.finite else 0",
+        "self.result = json.dumps({'names': self.frozen}, default=list)",
+        "self.result = Route(self.open)[:1]",
+        "self.result = [*self.log] = self.frozen",
+    ],
+)
+def test_a_set_in_code_whose_order_cannot_be_selected_is_an_assumption(tmp_path, use):
+    model = write_model(tmp_path, use)
+    assert SAMPLED_ORDERS in explore(model, deadlock=False).account.assumptions
+    assert explore(model, deadlock=False, strict=True).verdict is Verdict.UNDECIDED
 
 
 @pytest.mark.sampled(ci=2)

@@ -25,6 +25,7 @@ random number. That is *hidden state*.
     set_uses.py          leaves out the methods that cannot depend on it
     operands.py          finds the loops that get no set, and the uses of `is` that get no record
     reductions.py        finds the loops whose order is discarded
+    set_consumers.py     recognises the functions of Python that may iterate over a set
     set_iteration.py     selects the orders
     instrumenting.py     recompiles the model's functions, so that they iterate over any set through it
     stand_ins.py         repeats some runs with built-in containers instead of proxies

@@ -22,7 +22,7 @@ from contextvars import ContextVar
 from copy import copy
 from functools import cached_property, lru_cache, partial, partialmethod
 from types import CodeType, FunctionType, MethodType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeGuard
 
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
@@ -31,7 +31,8 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.audits.allowance import Part
 from dscheck.checker.rules.audits.operands import Operands, find_syntax
 from dscheck.checker.rules.audits.reductions import COMPREHENSIONS, Names, Order, Reductions, find_names
-from dscheck.checker.rules.audits.set_iteration import Site, list_consumed, names_consumer
+from dscheck.checker.rules.audits.set_consumers import list_consumed, list_passed_consumers, names_consumer
+from dscheck.checker.rules.audits.set_iteration import Site, Target
 from dscheck.common.annotations import list_attributes
 from dscheck.common.generated_code import compile_function
 from dscheck.common.syntax import Function, find_definition, is_generated
@@ -165,6 +166,8 @@ class Iterated(NamedTuple):
 
     node: ast.expr
     method: str = "iterate"
+    depth: int = 0
+    """0 if the value itself may be arranged, 1 for its items, and so on."""
 
 
 @lru_cache(maxsize=1024)
@@ -210,6 +213,13 @@ class _Rewriter:
                 return self._see(new)
             case ast.For():
                 self._rewrite_loop(new, node.iter, "iterate")
+            case ast.Assign([ast.Tuple() | ast.List() as one]) if (target := _describe_target(one)).inner:
+                self.iterated += _list_unpacked(node.value, target, 0)
+                new.value = self._call_site("unpack", new.value, target=target)
+            case ast.Assign([_, _, *_] as targets) if unpacking := list(filter(_is_unpacking, targets)):
+                for one in unpacking:  # another target may need the set itself
+                    self.iterated += _list_unpacked(node.value, _describe_target(one), 0)
+                new.value = self._call_site("give_up", new.value)
             case (
                 ast.Starred(ctx=ast.Load())
                 | ast.YieldFrom()
@@ -236,6 +246,7 @@ class _Rewriter:
             return new
         new.args = [self._see_name(self._rewrite(argument)) for argument in call.args]
         self.iterated += map(Iterated, list_consumed(call))
+        self.iterated += map(Iterated, list_passed_consumers(call, self._names.own))
         new.keywords = self._rewrite(call.keywords)
         for keyword in new.keywords:
             keyword.value = self._see_name(keyword.value)
@@ -252,12 +263,13 @@ class _Rewriter:
         return new
 
     def _rewrite_loop(self, loop: ast.For | ast.comprehension, original: ast.expr, method: str) -> None:
-        methods = [method] if method else []
-        if isinstance(loop.target, ast.Tuple | ast.List):  # the items in `for a, b in links` may be sets too
-            methods.append("iterate_items")
-        for name in methods:
-            self.iterated.append(Iterated(original, name))
-            loop.iter = self._call_site(name, loop.iter)
+        if method:
+            self.iterated.append(Iterated(original, method))
+            loop.iter = self._call_site(method, loop.iter)
+        if _is_unpacking(loop.target):  # the items in `for a, b in links` may be sets too
+            target = _describe_target(loop.target)
+            self.iterated += _list_unpacked(original, target, 1)
+            loop.iter = self._call_site("unpack_items", loop.iter, target=target)
 
     def _see_name(self, node: ast.expr) -> ast.expr:
         return self._see(node) if isinstance(node, ast.Name) else node
@@ -265,17 +277,39 @@ class _Rewriter:
     def _see(self, node: ast.expr) -> ast.expr:
         return _call(_make_constant(_see, node), node)
 
-    def _call_site(self, method: str, node: ast.expr, line: int = 0) -> ast.expr:
+    def _call_site(
+        self, method: str, node: ast.expr, line: int = 0, target: Target | None = None
+    ) -> ast.expr:
         site = _make_constant(Site(self._file, line or node.lineno), node)
-        return _call(_locate(ast.Attribute(site, method, ast.Load()), node), self._see_name(node))
+        function = _locate(ast.Attribute(site, method, ast.Load()), node)
+        first = [] if target is None else [_make_constant(target, node)]
+        return _call(function, *first, self._see_name(node))
+
+
+def _is_unpacking(target: ast.expr) -> TypeGuard[ast.Tuple | ast.List]:
+    return isinstance(target, ast.Tuple | ast.List)
+
+
+def _describe_target(target: ast.Tuple | ast.List) -> Target:
+    size, has_star, inner = len(target.elts), False, []
+    for position, part in enumerate(target.elts):
+        has_star |= isinstance(part, ast.Starred)
+        if _is_unpacking(part):
+            inner.append((position - size if has_star else position, _describe_target(part)))
+    return Target(None if has_star else size, tuple(inner))
+
+
+def _list_unpacked(value: ast.expr, target: Target, depth: int) -> list[Iterated]:
+    """`depth` is that of the parts of `value` that are assigned to the target."""
+    return [Iterated(value, "unpack", depth + further) for further in range(target.depth + 1)]
 
 
 def _make_constant(value: Any, place: ast.expr) -> ast.expr:
     return _locate(ast.Constant(value), place)
 
 
-def _call(function: ast.expr, argument: ast.expr) -> ast.expr:
-    return _locate(ast.Call(function, [argument], []), argument)
+def _call(function: ast.expr, *arguments: ast.expr) -> ast.expr:
+    return _locate(ast.Call(function, list(arguments), []), arguments[-1])
 
 
 def _locate(new: ast.expr, old: ast.expr) -> ast.expr:

@@ -14,9 +14,9 @@ as `zip(s, s)` needs. Equal sets may differ in order, so the sets of a run are n
 
 from __future__ import annotations
 
-import ast
 import itertools
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections import deque
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping
 from contextvars import ContextVar
 from functools import partial
 from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
@@ -27,11 +27,17 @@ from dscheck.checker.notation.codec import SortedSet
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.sets import TrackedSet
 from dscheck.checker.notation.values import in_order
-from dscheck.checker.rules.python_functions import Behavior, Order, find_behavior, list_behaviors
+from dscheck.checker.rules.audits.set_consumers import (
+    ITERABLE_KEYWORDS,
+    ITERATING_METHODS,
+    is_opaque,
+    shows_order,
+)
+from dscheck.checker.rules.python_functions import Behavior, find_behavior, list_behaviors
 from dscheck.common.errors import ModelError
 
-_OF_SETS: Final = ("pop", "__iter__")
-"""The methods of a set that show its order."""
+_ITERATING_METHOD: Final = Behavior(iterates=range(1, 2))
+_ITERATE_OVER_ITEMS: Final = (itertools.chain.from_iterable, itertools.starmap)
 _METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
 _LIBRARIES: Final = ("dscheck.checker", "collections")
 _SET_ITERATORS: Final = (set.__iter__, frozenset.__iter__, SortedSet.__iter__, TrackedSet.__iter__)
@@ -57,6 +63,8 @@ class SetOrders:
         self._picks, self._default, self._only = picks, default, only
         self.is_read_only, self._merges_equal = is_read_only, merges_equal
         self.has_met_set = False
+        self.has_fixed_order = False
+        """Whether a set has reached code in which its order cannot be selected."""
         self.counts: dict[int, int] = {}
         """The number of orders of each set that has several."""
         self.sites: dict[Site, None] = {}
@@ -101,6 +109,19 @@ class SetOrders:
 current_orders: ContextVar[SetOrders | None] = ContextVar("the orders of sets", default=None)
 
 
+class Target(NamedTuple):
+    """The shape of a tuple or list to which a value is assigned."""
+
+    size: int | None
+    """None if it has a starred name."""
+    inner: tuple[tuple[int, Target], ...]
+    """The targets in it, by their positions. Those after a starred name are negative."""
+
+    @property
+    def depth(self) -> int:
+        return max((1 + one.depth for _, one in self.inner), default=0)
+
+
 class Site(NamedTuple):
     """A line that may iterate over a set."""
 
@@ -120,42 +141,87 @@ class Site(NamedTuple):
     def iterate_items(self, iterable: Any) -> Iterator[Any]:
         return map(self.iterate, iterable)
 
+    def unpack(self, target: Target, value: Any) -> Any:
+        """For a target with further ones in it, as in ``name, (first, *others) = entry``."""
+        items = self.iterate(value)
+        if not target.inner:
+            return items
+        listed = list(items if target.size is None else itertools.islice(items, target.size + 1))
+        for position, inner in target.inner:
+            if -len(listed) <= position < len(listed):
+                listed[position] = self.unpack(inner, listed[position])
+        return listed
+
+    def unpack_items(self, target: Target, iterable: Any) -> Iterator[Any]:
+        return map(partial(self.unpack, target), iterable)
+
+    def give_up(self, value: Any) -> Any:
+        """Note that a value may be iterated over in an order that the audit cannot select."""
+        if (orders := current_orders.get()) is not None:
+            for members in _list_sets(value):
+                orders.has_met_set = True
+                orders.has_fixed_order |= len(members) > 1
+        return value
+
     def bind(self, function: Any) -> Any:
         """Return a function that is about to be called, or one that first arranges the sets that it gets."""
         if behavior := find_behavior(function):
-            return partial(self._consume, function, behavior, 0) if behavior.may_show_order else function
-        if type(function) not in _METHOD_CLASSES:
-            return function
+            is_affected = behavior.may_show_order or behavior.calls
+            return partial(self._consume, function, behavior, 0) if is_affected else function
+        if type(function) is partial:
+            return partial(self.bind(function.func), *function.args, **function.keywords)
+        bound = self._bind_method(function) if type(function) in _METHOD_CLASSES else None
+        if bound is None and is_opaque(function):
+            return partial(self._call_opaque, function)
+        return bound or function
+
+    def _bind_method(self, function: Any) -> Callable[..., Any] | None:
         name, owner = getattr(function, "__name__", ""), getattr(function, "__self__", None)
         if function is set.pop:
             return self._pop
         if type(function) is MethodType and not str(function.__module__).startswith(_LIBRARIES):
-            return function  # it is instrumented itself
+            return None  # it is instrumented itself, or opaque
         if name == "pop" and _is_set(owner):
             return partial(self._pop, owner)
         if name == "__iter__" and _is_set(owner):
             return lambda: iter(self.iterate(owner))
+        if name in ITERATING_METHODS and isinstance(owner, Mapping | type):
+            return partial(self._consume, function, _ITERATING_METHOD, 1)
+        if name == "__init__" and isinstance(owner, list | deque):
+            return partial(self._call_opaque, function)
         for behavior in list_behaviors(name, only_methods=True):
-            if behavior.may_show_order:
+            if behavior.may_show_order or behavior.calls:
                 is_bound = owner is not None and 0 not in behavior.iterates
                 return partial(self._consume, function, behavior, int(is_bound))
-        return function
+        return None
 
     def _consume(
         self, function: Callable[..., Any], behavior: Behavior, start: int, /, *given: Any, **options: Any
     ) -> Any:
         """`start` is the position of the first argument, which is 1 after a receiver."""
-        arguments = list(given)
-        if _shows_order(behavior, len(given), [name for name, value in options.items() if value is not None]):
-            positions = enumerate(given, start)
-            arguments = [
-                self.iterate(one) if position in behavior.iterates else one for position, one in positions
-            ]
-        if arguments and function is map:  # as in `map(list, sets)`
-            arguments[0] = self.bind(arguments[0])
-        elif arguments and function == itertools.chain.from_iterable:
-            arguments[0] = self.iterate_items(arguments[0])
-        return function(*arguments, **options)
+        keywords = [name for name, value in options.items() if value is not None]
+        may_arrange = behavior.may_show_order and shows_order(behavior, len(given), keywords)
+        # A dict stores its keyword arguments.
+        is_dict = behavior is _ITERATING_METHOD or (isinstance(function, type) and issubclass(function, dict))
+
+        def prepare(place: int | str, argument: Any) -> Any:
+            if place in behavior.calls and callable(argument):  # as in `map(list, sets)`
+                return self.bind(argument)
+            if isinstance(place, int):
+                is_iterated = place in behavior.iterates
+            else:
+                is_iterated = place in ITERABLE_KEYWORDS and not is_dict
+            if not (is_iterated and may_arrange):
+                return argument
+            arranged = self.iterate(argument)
+            return self.iterate_items(arranged) if function in _ITERATE_OVER_ITEMS else arranged
+
+        arguments = itertools.starmap(prepare, enumerate(given, start))
+        return function(*arguments, **{name: prepare(name, value) for name, value in options.items()})
+
+    def _call_opaque(self, function: Callable[..., Any], /, *given: Any, **options: Any) -> Any:
+        self.give_up((given, options))
+        return function(*given, **options)
 
     def _pop(self, members: Any) -> Any:
         if not (listed := self.iterate(members)) or listed is members:
@@ -164,54 +230,25 @@ class Site(NamedTuple):
         return listed[0]
 
 
-def is_consumer(value: object) -> bool:
-    behavior = find_behavior(value)
-    return behavior is not None and behavior.may_show_order
-
-
-def names_consumer(node: ast.expr) -> bool:
-    name = _get_last_name(node)
-    return name in _OF_SETS or any(behavior.may_show_order for behavior in list_behaviors(name))
-
-
-def list_consumed(call: ast.Call) -> list[ast.expr]:
-    """Return the expressions of a call that `Site.bind` may arrange, if they are sets."""
-    name = _get_last_name(call.func)
-    if name in _OF_SETS and isinstance(call.func, ast.Attribute):
-        owner = call.func.value
-        return [owner] if not call.args or _get_last_name(owner) == "set" else []
-    if name == "from_iterable" or (name == "map" and call.args and not isinstance(call.args[0], ast.Lambda)):
-        iterables = call.args[1:] if name == "map" and len(call.args) > 1 else call.args
-        return [*iterables, *(ast.Starred(one, ast.Load()) for one in iterables)]  # their items may be sets
-    keywords = [keyword.arg or "key" for keyword in call.keywords]
-    behaviors = [behavior for behavior in list_behaviors(name) if behavior.may_show_order]
-    if not any(_shows_order(behavior, len(call.args), keywords) for behavior in behaviors):
-        return []
-    is_plain = isinstance(call.func, ast.Name) and not any(isinstance(one, ast.Starred) for one in call.args)
-    return [
-        argument
-        for position, argument in enumerate(call.args)
-        if not is_plain or any(position in behavior.iterates for behavior in behaviors)
-    ]
-
-
-def _get_last_name(node: ast.expr) -> str:
-    return getattr(node, "attr", "") or getattr(node, "id", "")
-
-
-def _shows_order(behavior: Behavior, count: int, keywords: list[str]) -> bool:
-    """`count` is the number of positional arguments."""
-    if behavior.order is Order.ALWAYS:
-        return True
-    if behavior.calls:  # only members with equal keys can swap
-        return count == 1 and "key" in keywords
-    return count + len(keywords) > 1  # the start of a sum may be a tuple or list
-
-
 def _is_set(value: object) -> bool:
     """A subclass with its own `__iter__` defines its order."""
     cls: Any = type(value)
     return cls is TrackedSet or (issubclass(cls, (set, frozenset)) and cls.__iter__ in _SET_ITERATORS)
+
+
+def _list_sets(value: object) -> Iterator[Any]:
+    """Yield the value if it is a set, and the sets to which it leads through containers."""
+    pending, seen = [value], {}
+    while pending:
+        if id(part := pending.pop()) in seen:
+            continue
+        seen[id(part)] = part  # a proxy may be temporary, and its id would be reused
+        if _is_set(part):
+            yield part
+        if isinstance(part, Mapping):
+            pending += itertools.chain.from_iterable(part.items())
+        elif isinstance(part, Collection) and not isinstance(part, str | bytes | range):
+            pending += part
 
 
 def _identify(members: Any) -> object:

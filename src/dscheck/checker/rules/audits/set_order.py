@@ -152,6 +152,7 @@ def _audit_search(
 class _Comparison(NamedTuple):
     evaluations: list[Evaluation]
     has_met_set: bool
+    has_fixed_order: bool
 
 
 class SetOrderAudit:
@@ -343,7 +344,8 @@ class SetOrderAudit:
             for subject in repeater.select(subjects):
                 if (comparison := self._compare(repeater, subject)) is None:
                     return False
-                evaluations, has_met_set = comparison
+                evaluations, has_met_set, has_fixed_order = comparison
+                is_certain &= not has_fixed_order
                 is_certain &= len(evaluations) == 1 or _UNKNOWN not in evaluations
                 if keeps_evaluations and has_met_set:
                     self._compared.append((subject, {one.branches for one in evaluations}))
@@ -361,7 +363,7 @@ class SetOrderAudit:
         name, key_orders = self._system.instances[subject.tree].name, self._system.encoding.key_orders
         known = key_orders.count, len(key_orders.reordered_tables)
         expected, orders = _evaluate(repeater, subject, {})
-        counts, evaluations = orders.counts, [expected]
+        counts, evaluations, has_fixed_order = orders.counts, [expected], orders.has_fixed_order
         variations = [{number: pick} for number, count in counts.items() for pick in range(1, count)]
         variations.sort(key=lambda picks: max(picks.values()))
         if len(counts) > 1:
@@ -382,7 +384,8 @@ class SetOrderAudit:
                 known = current
                 self._dict_fillers.update(Dependence(site, name) for site in sites)
             evaluations.append(varied)
-        return _Comparison(evaluations, orders.has_met_set)
+            has_fixed_order |= orders.has_fixed_order
+        return _Comparison(evaluations, orders.has_met_set, has_fixed_order)
 
 
 def _probe(prober: Repeater, subjects: Iterable[Subject]) -> Subject | None:

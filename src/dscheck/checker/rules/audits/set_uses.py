@@ -32,7 +32,7 @@ from dscheck.checker.notation.variables import Variable
 from dscheck.checker.rules.audits.instrumenting import list_iterated
 from dscheck.checker.rules.audits.operands import MayHoldSet, Operands, find_syntax
 from dscheck.checker.rules.audits.reductions import find_names
-from dscheck.checker.rules.audits.set_iteration import is_consumer
+from dscheck.checker.rules.audits.set_consumers import is_consumer, is_opaque
 from dscheck.checker.rules.instances import Instance
 
 _MAX_OBJECTS: Final = 200_000
@@ -105,9 +105,8 @@ class SetUses:
             if (definition := find_syntax(function.__code__)) is None:
                 continue
             operands = Operands(function, definition, self._layout)
-            for node, method in list_iterated(definition, find_names(operands)):
+            for node, method, depth in list_iterated(definition, find_names(operands)):
                 is_arranged = is_step or method != "iterate_in_step"
-                depth = 1 if method == "iterate_items" else 0
                 if is_arranged and operands.may_be_set(node, depth, may_hold_set):
                     return True
         return False
@@ -222,7 +221,7 @@ def list_entry_points(instances: Iterable[Instance]) -> list[Any]:
 
 def _is_visible_consumer(reference: Reference, function: FunctionType) -> bool:
     """Return whether it is a function such as `chain` whose calls the instrumentation finds by its name."""
-    if not is_consumer(reference.value):
+    if not is_consumer(reference.value) or is_opaque(reference.value):
         return False
     if is_generated_method(function):  # it is the factory of a field, and gets no argument
         return True
