@@ -65,10 +65,6 @@ KNOWN_CLIFFS: Final = {
     ("raft_bag", "iterable_through_helper"): _VIEW_IN_HELPER,
     ("raft_bag", "decorated_helpers"): "a choice is not narrowed through a decorator",
     ("raft_bag", "import_in_function"): _OPEN_SETS,
-    ("acp_nb", "statistics_of_constants"): _OPEN_SETS,
-    ("bakery", "statistics_of_constants"): _OPEN_SETS,
-    ("btree", "statistics_of_constants"): _OPEN_SETS,
-    ("write_through_cache", "statistics_of_constants"): _OPEN_SETS,
 }
 """The cause of each pair that is still a cliff."""
 

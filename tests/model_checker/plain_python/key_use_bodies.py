@@ -66,6 +66,19 @@ class Rank:
     def __lt__(self, other):
         return self.number // 10 < other.number // 10
 
+class ByFirstKey(type):
+    def __instancecheck__(cls, value):
+        return next(iter(value)) == "a"
+
+    def __call__(cls, value):
+        return next(iter(value))
+
+class StartsWithA(metaclass=ByFirstKey):
+    pass
+
+PAIR_OR_ENTRY = Pair | Entry
+PAIR_OR_A = Pair | StartsWithA
+
 class Found(Exception):
     pass
 
@@ -174,6 +187,8 @@ UNRELATED = [
 """Statements that do not use `d`."""
 
 HARMLESS = [
+    "return isinstance(d, PAIR_OR_ENTRY)",
+    "return sum(d.values()) + statistics.median(SIZES) + statistics.mean(SIZES)",
     *(f"return sum({scalar} for k, v in d.items())" for scalar in SCALARS),
     *(f"{lines}\nreturn n, sum(d.values())" for lines in UNRELATED),
     "return any(divmod(v, 5)[0] or math.gcd(v, 2) > 1 for v in d.values())",
@@ -219,6 +234,12 @@ HARMLESS = [
 ]
 
 OBSERVING = [
+    "return isinstance(d, StartsWithA)",
+    "return isinstance(d, (int, StartsWithA))",
+    "return isinstance(d, int | StartsWithA)",
+    "return isinstance(d, PAIR_OR_A)",
+    "return StartsWithA(d)",
+    "match d:\n    case StartsWithA():\n        return 1",
     "try:\n    for k in d:\n        e[k] = 1\n        if d[k] == 1: late\n"
     "except NameError:\n    return e\nlate = 0",
     "keys = (k for k in d)\nreturn next(keys)",

@@ -34,6 +34,20 @@ def ignoring():
     except TypeError:
         pass
 
+class Ignoring:
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, *details):
+        return kind is not None and kind.__name__.startswith("Type")
+
+class Counting:
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *details):
+        return False
+
 def encode(value):
     try:
         return json.dumps(value)
@@ -98,6 +112,8 @@ CASES = {
     "a library in a constant": (JOBS, GUARDED.format("PUSH(self.jobs, 0)")),
     "suppress": (JOBS, "with contextlib.suppress(TypeError):\n    heapq.heappush(self.jobs, 0)"),
     "a context manager": (PASSED, "with ignoring():\n    heapq.heappush(self.jobs, 0)"),
+    "a class that drops errors": (PASSED, "with Ignoring():\n    heapq.heappush(self.jobs, 0)"),
+    "a class that drops no error": (NONE, "with Counting():\n    json.dumps([*self.jobs])"),
     "a property in an inert block": (
         JOBS,
         GUARDED.format("self.result = self.text"),

@@ -1,5 +1,6 @@
 """The analysis of key orders finds each use that CPython shows, and a fallback in it affects nothing else."""
 
+import logging
 from functools import cache
 from itertools import permutations
 from textwrap import indent
@@ -206,4 +207,20 @@ LOG = logging.Logger("own")
 LOG.addHandler(Copying())
 """
     with load_model(logger + MODEL + method) as cls:
+        assert "Uses.held" in KeyUses(search(cls)).labels
+
+
+@pytest.mark.slow
+def test_a_log_may_observe_an_order_if_another_module_has_installed_a_filter(monkeypatch):
+    method = """
+    @action
+    def use(self):
+        require(self.is_asked)
+        LOG.error(self.held, keys := [])
+        self.answer = keys
+"""
+    with load_model("import logging\nLOG = logging.getLogger('filtered')\n" + MODEL + method) as cls:
+        assert "Uses.held" not in KeyUses(search(cls)).labels
+        copying = [lambda record: record.args[0].extend(record.msg)]
+        monkeypatch.setattr(logging.getLogger("filtered"), "filters", copying)
         assert "Uses.held" in KeyUses(search(cls)).labels

@@ -246,7 +246,11 @@ _TABLE: Final[dict[str, dict[str, Behavior]]] = {
     "copy": {"copy deepcopy": Behavior()},
     "dataclasses": {"asdict astuple replace": Behavior(), "is_dataclass": _TEST},
     "fractions": {"Fraction": Behavior()},
-    "statistics": {"mean median median_high median_low": Behavior(Any, _FIRST, Order.WITH_OPTIONS)},
+    "statistics": {
+        "mean": Behavior(int | float, _FIRST, Order.WITH_OPTIONS),
+        "median": Behavior(Item | float, _FIRST, Order.WITH_OPTIONS),
+        "median_high median_low": Behavior(Item, _FIRST, Order.WITH_OPTIONS),
+    },
     "logging": {_LOG_NAMES: _LOG},
     "logging:Logger": {_LOG_NAMES: _LOG, "isEnabledFor": replace(_LOG, returns=bool)},
 }

@@ -30,13 +30,26 @@ _METHODS_WITHOUT_PARTS: Final = frozenset(
     ("add", "append", "appendleft", "clear", "discard", "extend", "insert", "update")
 )
 """The methods of containers that give no part of the container to any code."""
-_OPERATOR_METHODS: Final = frozenset(
-    (
-        *("__len__", "__bool__", "__contains__", "__iter__", "__getitem__", "__setitem__", "__delitem__"),
-        *("__getattr__", "__getattribute__", "__setattr__", "__delattr__", "__hash__"),
-        *("__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__"),
-    )
+_CONTAINER_METHODS: Final = (
+    "__len__",
+    "__contains__",
+    "__iter__",
+    "__getitem__",
+    "__setitem__",
+    "__delitem__",
 )
+_ATTRIBUTE_METHODS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__delattr__")
+_COMPARISON_METHODS: Final = (
+    "__eq__",
+    "__ne__",
+    "__lt__",
+    "__le__",
+    "__gt__",
+    "__ge__",
+    "__hash__",
+    "__bool__",
+)
+_OPERATOR_METHODS: Final = frozenset(_CONTAINER_METHODS + _ATTRIBUTE_METHODS + _COMPARISON_METHODS)
 """These may get a part of a variable even from a use that passes nothing on, such as `len(self.jobs[0])`."""
 _STATEMENTS: Final = (ast.stmt, ast.ExceptHandler)
 _UNDIVIDED: Final = (ast.With, ast.AsyncWith, ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)

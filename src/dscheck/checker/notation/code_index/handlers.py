@@ -12,15 +12,18 @@ import ast
 from typing import Final
 
 from dscheck.checker.notation.code_names import REJECTIONS
+from dscheck.common.syntax import Function
 
 INERT_BUILTINS: Final = frozenset(("abs", "bool", "float", "hash", "int", "isinstance", "len", "repr", "str"))
 """These call only special methods of their arguments, and consume no iterator."""
 _JUMPS: Final = (ast.Return, ast.Break, ast.Continue, ast.Yield, ast.YieldFrom, ast.Await)
+_INERT_STATEMENTS: Final = (ast.Expr, ast.Assign, ast.Return, ast.Pass, ast.If)
+_INERT_OPERANDS: Final = (ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.expr_context)
+_INERT_OPERATIONS: Final = (ast.IfExp, ast.BoolOp, ast.UnaryOp, ast.BinOp, ast.Compare)
+_INERT_OPERATORS: Final = (ast.boolop, ast.unaryop, ast.operator)
+_INERT_COMPARISONS: Final = (ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE, ast.Is, ast.IsNot)
 _INERT_NODES: Final = (
-    *(ast.Expr, ast.Assign, ast.Return, ast.Pass, ast.If, ast.IfExp, ast.BoolOp, ast.UnaryOp, ast.Compare),
-    *(ast.BinOp, ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.expr_context),
-    *(ast.boolop, ast.unaryop, ast.operator, ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE),
-    *(ast.Is, ast.IsNot),
+    _INERT_STATEMENTS + _INERT_OPERANDS + _INERT_OPERATIONS + _INERT_OPERATORS + _INERT_COMPARISONS
 )
 
 
@@ -48,6 +51,15 @@ def are_handlers_explicit(definition: ast.AST) -> bool:
                 headers.append(header)
     explicit = {part for header in headers if header for part in ast.walk(header)}
     return all(node in explicit for node in ast.walk(definition) if get_name(node) in REJECTIONS)
+
+
+def may_suppress_errors(definition: Function) -> bool:
+    """Return whether an `__exit__` method may return a true value, which drops the error of its block."""
+    if isinstance(definition, ast.Lambda):
+        results: list[ast.expr | None] = [definition.body]
+    else:
+        results = [node.value for node in ast.walk(definition) if isinstance(node, ast.Return)]
+    return any(one and (not isinstance(one, ast.Constant) or one.value) for one in results)
 
 
 def is_inert(block: list[ast.stmt], shadowed: set[str]) -> bool:

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain
 from types import FunctionType, ModuleType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.code_index.contents import LEAVES, is_code, list_annotated_enums
 from dscheck.checker.notation.code_index.imports import ImportWatch, load_modules
@@ -36,6 +36,9 @@ from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.precision import Precision
 from dscheck.common.formatting import join_first
+
+if TYPE_CHECKING:
+    from logging import Logger
 
 _PARTS: Final = (Kind.ITEM, Kind.ATTRIBUTE, Kind.HELD)
 _TOO_MANY_PARTS: Final = f"the objects beyond the first {MAX_PARTS:,} that the code reaches"
@@ -237,8 +240,12 @@ class ModelCode:
         if any(issubclass(cls, bases) for one in namespaces for cls in list_defined_classes(one)):
             return True
         holders = (*namespaces, logging.root.manager.loggerDict)
-        loggers = (value for one in holders for value in one.values() if type(value) is logging.Logger)
-        return any(callable(value) for logger in loggers for value in vars(logger).values())
+        values = (value for one in holders for value in one.values())
+        loggers = [logging.root, *(value for value in values if issubclass(type(value), logging.Logger))]
+        if any(callable(value) for logger in loggers for value in vars(logger).values()):
+            return True
+        parts = [logging.getLogRecordFactory(), *chain.from_iterable(map(_list_logging_parts, loggers))]
+        return not all(self.is_library(find_module(part)) for part in parts)
 
     def list_modules(self) -> set[str]:
         """Return the modules of all that steps and properties can reach, or may import."""
@@ -257,3 +264,10 @@ def list_defined_classes(namespace: Mapping[str, Any]) -> list[type]:
     """Return the classes that a module defines."""
     classes = (value for value in list(namespace.values()) if issubclass(type(value), type))
     return [cls for cls in classes if cls.__module__ == namespace.get("__name__")]
+
+
+def _list_logging_parts(logger: Logger) -> Iterator[object]:
+    """Yield the objects whose code a logger runs. Other modules than the model's may have installed them."""
+    yield from (logger, *logger.filters)
+    for handler in logger.handlers:
+        yield from (handler, *handler.filters, handler.formatter, getattr(handler, "stream", None))

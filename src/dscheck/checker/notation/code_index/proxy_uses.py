@@ -15,6 +15,7 @@ from dscheck.checker.notation.code_index.handlers import (
     get_name,
     is_inert,
     list_guarded,
+    may_suppress_errors,
 )
 from dscheck.checker.notation.code_index.libraries import find_module, find_package, is_standard
 from dscheck.checker.notation.code_index.model_code import ModelCode
@@ -31,49 +32,22 @@ from dscheck.common.syntax import find_definition
 from dscheck.common.user_frames import nested_codes
 
 _NEVER_REJECT: Final = frozenset(
-    (
-        *(
-            "dscheck",
-            "builtins",
-            "abc",
-            "enum",
-            "typing",
-            "dataclasses",
-            "collections",
-            "contextlib",
-            "types",
-        ),
-        *(
-            "itertools",
-            "functools",
-            "operator",
-            "math",
-            "numbers",
-            "fractions",
-            "statistics",
-            "asyncio",
-            "logging",
-            "types",
-        ),
-    )
+    {"dscheck", "builtins", "abc", "enum", "typing", "types", "dataclasses", "collections", "contextlib"}
+    | {"itertools", "functools", "operator", "math", "numbers", "fractions", "statistics"}
+    | {"asyncio", "logging"}
 )
 """The packages that use an argument only through its methods, apart from `_CONVERTERS`."""
 _ACCEPT_PROXIES: Final = _NEVER_REJECT | {"copy", "bisect", "heapq"}
 """The packages that treat a proxy as the real object, or else raise."""
 _CONVERTERS: Final = frozenset(("asdict", "astuple"))
-_HARMLESS_SPECIAL: Final = frozenset(
-    (
-        *("__init__", "__post_init__", "__class__", "__name__", "__qualname__", "__setattr__"),
-        "__dataclass_fields__",
-        *("__code__", "__closure__", "__defaults__", "__globals__"),  # only functions have these
-    )
+_FUNCTION_ATTRIBUTES: Final = frozenset(("__code__", "__closure__", "__defaults__", "__globals__"))
+_CLASS_ATTRIBUTES: Final = frozenset(("__class__", "__name__", "__qualname__", "__dataclass_fields__"))
+_HARMLESS_SPECIAL: Final = (
+    _FUNCTION_ATTRIBUTES | _CLASS_ATTRIBUTES | {"__init__", "__post_init__", "__setattr__"}
 )
-_CALLED_BY_STATEMENTS: Final = frozenset(
-    (
-        *("__new__", "__init__", "__post_init__", "__call__", "__await__"),
-        *("__enter__", "__exit__", "__aenter__", "__aexit__"),
-    )
-)
+_CONSTRUCTORS: Final = frozenset(("__new__", "__init__", "__post_init__"))
+_EXITS: Final = frozenset(("__exit__", "__aexit__"))
+_CALLED_BY_STATEMENTS: Final = _CONSTRUCTORS | _EXITS | {"__enter__", "__aenter__", "__call__", "__await__"}
 """The special methods that need a call, `await` or `with`."""
 
 
@@ -126,13 +100,18 @@ class ProxyUses:
         """The functions that might notice a proxy, each with the statements that might; None for all."""
         targets: dict[FunctionType, list[ast.stmt] | None] = {}
         for function in self._functions:
-            if id(function) in self._code.references.gaps or may_inspect_proxy(function.__code__):
+            if self._may_notice_anywhere(function):
                 targets[function] = None
             elif self._may_catch_rejection(function) and self._has_rejecting_library:
                 guarded = self._list_guarded_statements(function)
                 if guarded != []:
                     targets[function] = guarded
         return targets
+
+    def _may_notice_anywhere(self, function: FunctionType) -> bool:
+        if id(function) in self._code.references.gaps or may_inspect_proxy(function.__code__):
+            return True
+        return self._may_suppress_errors(function) and self._has_rejecting_library
 
     @cached_property
     def escaping_names(self) -> frozenset[str] | None:
@@ -154,6 +133,12 @@ class ProxyUses:
 
     def _may_catch_rejection(self, function: FunctionType) -> bool:
         return may_catch_rejection(function.__code__) or self._catches_by_alias(function)
+
+    def _may_suppress_errors(self, function: FunctionType) -> bool:
+        if self._code.with_setup[id(function)].name not in _EXITS and function.__name__ not in _EXITS:
+            return False
+        found = find_definition(function.__code__)
+        return found is None or may_suppress_errors(found[0])
 
     def _catches_by_alias(self, function: FunctionType) -> bool:
         """Return whether it may have `except ERRORS`, with a constant such as `(OSError, TypeError)`."""

@@ -174,6 +174,8 @@ def _measure(code: Expressions, function: Any, call: Call) -> Value:
     given = unite(call.arguments)
     if function is not isinstance:
         code.heap.read_size(given)
+    elif code.heap.stored.may_test_by_code(code.heap.list_reachable(unite(call.arguments[1:]))):
+        raise UnknownUseError
     if function in (at, Model.is_majority) and has_unknown(given):
         raise UnknownUseError
     if function is len and not all(hasattr(one.cls, "__len__") for one in given):

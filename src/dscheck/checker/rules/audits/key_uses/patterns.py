@@ -100,6 +100,8 @@ def _match_mapping(code: Expressions, pattern: ast.MatchMapping, value: Value) -
 
 def _match_class(code: Expressions, pattern: ast.MatchClass, value: Value) -> None:
     classes = code.evaluate(pattern.cls)
+    if code.heap.stored.may_test_by_code(classes):
+        code.heap.escape(value | classes)
     for name, part in zip(pattern.kwd_attrs, pattern.kwd_patterns, strict=True):
         _match(code, part, unite(code.read_attribute(one, name, part) for one in value))
     for position, part in enumerate(pattern.patterns):

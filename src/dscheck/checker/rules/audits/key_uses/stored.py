@@ -13,7 +13,7 @@ from itertools import cycle, islice
 from logging import Logger
 from operator import attrgetter, itemgetter, methodcaller
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodDescriptorType, ModuleType
-from typing import Any, Final, Generic, NewType
+from typing import Any, Final, Generic, NewType, get_args, get_origin
 
 from dscheck._engine import Packed
 from dscheck.checker.notation.codec import HashOrderedSet, SortedSet, unpack
@@ -64,6 +64,8 @@ MAX_DEPTH: Final = 12
 FORMATTERS: Final = ("__repr__", "__str__", "__format__")
 _ANALYSED: Final = (*FORMATTERS, "__init__", "__post_init__", "__init_subclass__", "__enter__", "__exit__")
 """The special methods whose calls the analysis follows."""
+_CLASS_BUILDERS: Final = ("__prepare__", "__new__", "__init__", "__init_subclass__")
+"""The special methods of a metaclass that run only when a class is defined."""
 
 
 class Stored:
@@ -181,6 +183,8 @@ class Stored:
         for cls, samples in by_class.items():
             if cls in ATOMS:
                 summaries |= ATOMS[cls]
+            elif self._is_own_metaclass(cls):
+                summaries.add(Summary(Unknown, samples, labels))
             elif issubclass(cls, _CODE) or (issubclass(cls, _WRAPPERS) and not labels):
                 for code in map(restore_builtin, samples):
                     summaries.add(self._unique.setdefault(id(code), Summary(Code, constant=code)))
@@ -204,6 +208,29 @@ class Stored:
             return Summary(Unknown, samples, labels)
         has_length = issubclass(cls, tuple) and len(set(map(len, samples))) == 1
         return Summary(cls, samples, labels, length=len(samples[0]) if has_length else None, depth=depth)
+
+    def _is_own_metaclass(self, cls: type) -> bool:
+        """Return whether it is a metaclass with which an operator or `isinstance` runs the user's code."""
+        bases = cls.__mro__
+        return type in bases and any(
+            name.startswith("__") and name not in _CLASS_BUILDERS and self.is_written(member, base)
+            for base in bases
+            if not self.is_library(base.__module__)
+            for name, member in list_attributes(base)
+        )
+
+    def may_test_by_code(self, classes: Iterable[Summary]) -> bool:
+        """Return whether `isinstance` may run unknown code, given all parts of its second argument."""
+        unknown = [one for one in classes if one.cls is Unknown]
+        if not all(one.samples for one in unknown):
+            return True
+        pending = [sample for one in unknown for sample in one.samples]
+        while pending:
+            if not self.is_library((cls := type(sample := pending.pop())).__module__):
+                return True
+            if cls is tuple or get_origin(sample):  # such as `Prepare | Accept`
+                pending += sample if cls is tuple else get_args(sample)
+        return False
 
     def _is_known_class(self, cls: type) -> bool:
         """Return False if an operator on its instances may run code."""
