@@ -26,6 +26,7 @@
     fallbacks.py         the warning that it runs without that package
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
+    checkpoints.py       the errors, the files and the lock of a checkpoint
     limits.py            time and memory limits
     phases.py            divides the CPU time among nested phases
     resources.py         default limits, and tuning of the garbage collector

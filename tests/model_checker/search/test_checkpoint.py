@@ -22,7 +22,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dscheck import Model, Node, Result, Verdict, action, always, explore, refines, require, var
-from dscheck.checker.search.checkpoint import CheckpointError, OutdatedCheckpointError, _acquire_lock
+from dscheck.checker.search.checkpoint import CheckpointError, OutdatedCheckpointError
+from dscheck.common.checkpoints import acquire_lock
 from model_checker.differential.agreement import DIRECT_MODES, without_measurements
 from model_checker.differential.machine import Program, build
 from model_checker.differential.strategies import programs
@@ -345,8 +346,8 @@ def test_a_lock_file_that_is_removed_meanwhile_is_locked_again(tmp_path: Path, m
         flock(lock, operation)
 
     monkeypatch.setattr(fcntl, "flock", remove_then_lock)
-    with _acquire_lock(file), pytest.raises(CheckpointError, match="another process is searching"):
-        _acquire_lock(file)
+    with acquire_lock(file), pytest.raises(CheckpointError, match="another process is searching"):
+        acquire_lock(file)
 
 
 def test_a_checkpoint_is_locked_on_windows_too(tmp_path: Path, monkeypatch: Any) -> None:
@@ -356,12 +357,12 @@ def test_a_checkpoint_is_locked_on_windows_too(tmp_path: Path, monkeypatch: Any)
     )
     monkeypatch.setitem(sys.modules, "msvcrt", msvcrt)
     monkeypatch.setitem(sys.modules, "fcntl", None)
-    monkeypatch.setattr("dscheck.checker.search.checkpoint.sys", SimpleNamespace(platform="win32"))
+    monkeypatch.setattr("dscheck.common.checkpoints.sys", SimpleNamespace(platform="win32"))
     with (
-        _acquire_lock(tmp_path / "lock"),
+        acquire_lock(tmp_path / "lock"),
         pytest.raises(CheckpointError, match="another process is searching"),
     ):
-        _acquire_lock(tmp_path / "lock")
+        acquire_lock(tmp_path / "lock")
 
 
 def test_the_command_for_a_new_search_has_each_option_once(tmp_path: Path, monkeypatch: Any) -> None:

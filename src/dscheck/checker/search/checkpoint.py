@@ -30,13 +30,12 @@ or be for an earlier model revision.
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from inspect import iscoroutinefunction
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from dscheck._compat.catalogue import list_class_names
 from dscheck._compat.translation import translate_names
@@ -45,12 +44,15 @@ from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.precision import MEMBERS, Precision
 from dscheck.checker.notation.revisions import find_revision
+from dscheck.common.checkpoints import CheckpointError as CheckpointError
+from dscheck.common.checkpoints import OutdatedCheckpointError as OutdatedCheckpointError
+from dscheck.common.checkpoints import acquire_lock, read_checkpoint_file, wrap_write_errors
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
 from dscheck.common.formatting import plural
 from dscheck.common.interpreter import is_bytecode_known
 from dscheck.common.option_names import format_option
-from dscheck.common.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
+from dscheck.common.stored import CHECKPOINT, JOURNAL
 from dscheck.common.text import escape_unprintable
 from dscheck.common.version import version
 
@@ -87,44 +89,12 @@ _MANIFEST_SHAPE: Final = {
 states in each complete level of the former journal."""
 
 
-class CheckpointError(DscheckError):
-    """A checkpoint cannot be written, or belongs to another search."""
-
-
-class OutdatedCheckpointError(CheckpointError):
-    """The model has changed, so the states in a checkpoint are of no use."""
-
-
 class CheckpointReopened(CheckpointError):  # noqa: N818 - it never reaches the user
     """The checkpoint has prepared another attempt, so the caller must start the search again."""
 
 
-def read_checkpoint_file(file: Path, stored: Format, shape: Shape) -> dict[str, Any] | None:
-    """Read a JSON file of a checkpoint; None if there is no such file.
-
-    Raises CheckpointError if it is damaged, as after a power cut, or if it or the journal that it describes
-    is from a newer release.
-    """
-    if not file.exists():
-        return None
-    try:
-        data = stored.read(file, shape, "start a new search in another folder")
-        JOURNAL.check(data.get("journal"), file.with_name("journal"))
-    except StoredFileError as error:
-        raise CheckpointError(str(error)) from None
-    return data
-
-
 def _name_bytecode() -> str:
     return f"{sys.version_info.major}.{sys.version_info.minor}" if is_bytecode_known() else "unknown"
-
-
-@contextmanager
-def wrap_write_errors(folder: Path) -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        raise CheckpointError(f"cannot write a checkpoint in {folder}: {error}") from None
 
 
 class Checkpoint:
@@ -483,7 +453,7 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
         folder.mkdir(parents=True, exist_ok=True)
         lock_file = folder / "lock"
         had_lock_file = lock_file.exists()
-        lock = _acquire_lock(lock_file)
+        lock = acquire_lock(lock_file)
     with lock:
         try:
             yield Checkpoint(folder, interval, model, request)
@@ -534,34 +504,6 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
         "merge_steps": "on" if request.merge_steps == "on" else None,  # with a checkpoint, "auto" is "off"
         "cluster": request.cluster,
     }
-
-
-def _acquire_lock(file: Path) -> IO[str]:
-    while True:
-        lock = file.open("a")
-        try:
-            _lock_exclusively(lock)
-        except OSError:
-            lock.close()
-            raise CheckpointError(
-                f"another process is searching with this checkpoint: {file} is locked"
-            ) from None
-        with suppress(FileNotFoundError):
-            if os.path.samestat(os.fstat(lock.fileno()), file.stat()):
-                return lock
-        lock.close()  # its last holder removed the file after it was opened here
-
-
-def _lock_exclusively(file: IO[str]) -> None:
-    """Raise OSError if the file is locked already."""
-    if sys.platform == "win32":
-        import msvcrt
-
-        msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
-    else:
-        import fcntl
-
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def _log_warning(text: str) -> None:

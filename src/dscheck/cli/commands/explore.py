@@ -23,7 +23,6 @@ from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import is_resumed, offer_new_search, store_command
 from dscheck.cli.options.common import request_options
 from dscheck.cli.options.models import (
-    ARGUMENTS,
     ModelCommand,
     get_model,
     model_arguments,
@@ -95,7 +94,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     with (
         usage_errors(),
         offer_new_search(ctx, options["checkpoint"]),
-        store_command(options["checkpoint"], ctx.meta[ARGUMENTS]),
+        store_command(ctx, options["checkpoint"]),
         located_errors(model),
         progress_line(progress) as on_progress,
     ):

@@ -1,6 +1,6 @@
 """The `resume` command: continue a search from its checkpoint.
 
-The checkpoint has the working directory and the arguments of the original `explore`. That command is run
+The checkpoint has the working directory and the arguments of the original command. That is run
 again there, with the new options appended, so that they override the stored ones.
 """
 
@@ -11,21 +11,21 @@ from pathlib import Path
 
 import click
 
-from dscheck.cli.commands.explore import explore
-from dscheck.cli.options.checkpoints import read_command
+from dscheck.cli.options.checkpoints import read_command, split_off_program
 from dscheck.cli.options.common import OppositeFlagsError
 from dscheck.cli.usage import UsageCommand
+from dscheck.common.checkpoints import CheckpointError
 from dscheck.common.option_names import qualify_flag
 
 
 @click.command(cls=UsageCommand, no_args_is_help=True, context_settings={"ignore_unknown_options": True})
 @click.argument("folder", metavar="DIR", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.argument("options", metavar="[EXPLORE_OPTIONS]...", nargs=-1, type=click.UNPROCESSED)
+@click.argument("options", metavar="[OPTIONS]...", nargs=-1, type=click.UNPROCESSED)
 @click.pass_context
 def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> None:
-    """Resume a search that was started with `dscheck explore MODEL --checkpoint DIR`.
+    """Resume a search that was started with `--checkpoint DIR`, as by `dscheck explore MODEL`.
 
-    EXPLORE_OPTIONS, such as --time 8h or --memory 20G, override the original options.
+    Further OPTIONS, such as --time 8h or --memory 20G, override the original options.
     """
     command = read_command(folder)
     # Every checkpoint has `search.json`, but only one that the command line started has a command.
@@ -36,20 +36,31 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
     if command is None:
         fix = f"start one with dscheck explore MODEL --checkpoint {folder}"
         raise click.UsageError(f"{folder} contains no search; {fix}")
-    working_directory, arguments = command
+    original, working_directory = _find_command(ctx, command.name, folder), command.working_directory
     checkpoint = str(folder.resolve())
     if not working_directory.is_dir():
-        fix = f"change to the model's folder and run dscheck explore MODEL --checkpoint {checkpoint}"
+        fix = f"repeat dscheck {command.name} in the project's folder, with --checkpoint {checkpoint}"
         raise click.UsageError(f"{working_directory}, where the search was started, no longer exists; {fix}")
     os.chdir(working_directory)
     # The qualified flag works even if the model has a parameter `checkpoint`.
-    added = [qualify_flag("--checkpoint"), checkpoint, *options]
+    flag = qualify_flag("--checkpoint") if command.name == "explore" else "--checkpoint"
+    arguments, program = split_off_program(command.arguments)
+    added = [flag, checkpoint, *options, *program]
     try:
-        explore_context = explore.make_context("explore", [*arguments, *added], ctx.parent)
+        context = original.make_context(command.name, [*arguments, *added], ctx.parent)
     except OppositeFlagsError:  # one of --strict and --allow-vacuous is stored, and the other is given
-        explore_context = explore.make_context("explore", [*_drop_strictness(arguments), *added], ctx.parent)
-    with explore_context:
-        explore.invoke(explore_context)
+        context = original.make_context(command.name, [*_drop_strictness(arguments), *added], ctx.parent)
+    with context:
+        original.invoke(context)
+
+
+def _find_command(ctx: click.Context, name: str, folder: Path) -> click.Command:
+    group = ctx.find_root().command
+    assert isinstance(group, click.Group)
+    command = group.get_command(ctx, name)
+    if command is None or all(param.name != "checkpoint" for param in command.params):
+        raise CheckpointError(f"{folder} is a checkpoint of {name!r:.40}, which has none: upgrade dscheck")
+    return command
 
 
 def _drop_strictness(arguments: list[str]) -> list[str]:

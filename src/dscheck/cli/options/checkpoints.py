@@ -1,7 +1,7 @@
 """The command line that a checkpoint stores for `dscheck resume`.
 
 `explore raft --depth 30 --checkpoint saved` writes `saved/command.json`, with those arguments and the working
-directory. The search itself writes `saved/search.json` and its states, also if it is started from Python.
+directory. The search itself writes `saved/search.json` and its work, also if it is started from Python.
 """
 
 from __future__ import annotations
@@ -12,13 +12,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import chain, count, islice
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import click
 
-from dscheck.checker.search.checkpoint import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
-from dscheck.cli.options.models import ARGUMENTS
-from dscheck.cli.options.sections import SectionedOption
+from dscheck.cli.options.sections import ARGUMENTS, SectionedOption
+from dscheck.common.checkpoints import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write
 from dscheck.common.stored import COMMAND
@@ -26,8 +25,15 @@ from dscheck.common.stored import COMMAND
 _COMMAND_FILE: Final = "command.json"
 
 
+class StoredCommand(NamedTuple):
+    name: str
+    """Such as `explore`."""
+    arguments: list[str]
+    working_directory: Path
+
+
 @contextmanager
-def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[None]:
+def store_command(ctx: click.Context, folder: Path | None) -> Iterator[None]:
     """Store the command line in the checkpoint folder, unless one is stored there already.
 
     The block runs the search. If that raises DscheckError, the new file is removed again in two cases. If the
@@ -45,7 +51,12 @@ def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[Non
             read_command(folder)
         yield
         return
-    command = {"schema": COMMAND.schema, "folder": str(Path.cwd()), "arguments": list(arguments)}
+    command = {
+        "schema": COMMAND.schema,
+        "command": ctx.command.name,
+        "folder": str(Path.cwd()),
+        "arguments": ctx.meta[ARGUMENTS],
+    }
     with wrap_write_errors(folder):
         folder.mkdir(parents=True, exist_ok=True)
         was_used = any(folder.iterdir())
@@ -67,7 +78,7 @@ def is_resumed(ctx: click.Context) -> bool:
 def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
     """If the checkpoint is outdated, add to the error a command that starts again in an unused folder.
 
-    A checkpoint is outdated if the model has changed. For the folder `saved`, the command uses `saved-2`.
+    A checkpoint is outdated if what it tests has changed. For the folder `saved`, the command uses `saved-2`.
     """
     try:
         yield
@@ -76,7 +87,7 @@ def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
         used = folder.resolve()
         candidates = (used.with_name(f"{used.name}-{number}") for number in count(2))
         unused = next(path for path in candidates if not path.exists())
-        words = ["dscheck", "explore", *_replace_checkpoint(ctx, unused)]
+        words = ["dscheck", str(ctx.command.name), *_replace_checkpoint(ctx, unused)]
         # `resume` has changed to the directory of the stored command, to which its paths are relative.
         prefix = f"cd {shlex.quote(str(Path.cwd()))} && " if is_resumed(ctx) else ""
         raise OutdatedCheckpointError(f"{error}: {prefix}{shlex.join(words)}") from None
@@ -97,7 +108,8 @@ def _replace_checkpoint(ctx: click.Context, folder: Path) -> list[str]:
     # An option with one value is stored by its name, so that a later use replaces an earlier one. Any other
     # word is stored by its position.
     kept: dict[object, list[str]] = {}
-    words = iter(ctx.meta[ARGUMENTS])
+    own_words, program = split_off_program(ctx.meta[ARGUMENTS])
+    words = iter(own_words)
     for position, word in enumerate(words):
         option = single_valued.get(word.partition("=")[0])
         if option is None:
@@ -108,10 +120,19 @@ def _replace_checkpoint(ctx: click.Context, folder: Path) -> list[str]:
             kept[option.name] = [word, *islice(words, 1)]  # the next word is its value
     kept.pop("checkpoint", None)
     flag = next(option.opts[0] for option in options if option.name == "checkpoint")
-    return [*chain.from_iterable(kept.values()), flag, str(folder)]
+    return [*chain.from_iterable(kept.values()), flag, str(folder), *program]
 
 
-def read_command(folder: Path) -> tuple[Path, list[str]] | None:
-    """Return the working directory and the arguments of the stored command, or None if there is none."""
-    command = read_checkpoint_file(folder / _COMMAND_FILE, COMMAND, {"folder": str, "arguments": [str]})
-    return None if command is None else (Path(command["folder"]), command["arguments"])
+def split_off_program(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Return the arguments before `--`, and the rest, after which no option can be added."""
+    end = arguments.index("--") if "--" in arguments else len(arguments)
+    return list(arguments[:end]), list(arguments[end:])
+
+
+def read_command(folder: Path) -> StoredCommand | None:
+    """Return None if no command is stored. Releases up to 0.8.0 stored only `explore`, without its name."""
+    shape = {"command?": str, "folder": str, "arguments": [str]}
+    stored = read_checkpoint_file(folder / _COMMAND_FILE, COMMAND, shape)
+    if stored is None:
+        return None
+    return StoredCommand(stored.get("command", "explore"), stored["arguments"], Path(stored["folder"]))

@@ -41,8 +41,6 @@ _Outcome = TypeVar("_Outcome")
 
 PREFIX: Final = "model_"
 """Prepended to the names of model parameters, so that they cannot collide with arguments of the search."""
-ARGUMENTS: Final = "dscheck.arguments"
-"""The key in `Context.meta` of the arguments after the command name."""
 _NEGLIGIBLE_SETUP_RATIO: Final = 0.95
 """If this fraction of the time limit remains after set-up, the set-up time is not deducted."""
 _MIN_SECONDS: Final = 0.05
@@ -105,7 +103,6 @@ class ModelCommand(SectionedCommand):
                 model = mutant_of(model, mutant)
         ctx.meta[MODEL] = model
         ctx.meta[REFERENCE] = reference
-        ctx.meta[ARGUMENTS] = list(args)
         return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:

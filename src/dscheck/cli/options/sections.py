@@ -16,6 +16,8 @@ from dscheck.common.text import Line, escape_lines
 
 Decorator = Callable[[Any], Any]
 
+ARGUMENTS: Final = "dscheck.arguments"
+"""The key in `Context.meta` of the command's arguments."""
 MAIN_SECTION: Final = "Main options"
 _LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "Help")
 """The help shows these after the sections that are special to a command."""
@@ -56,6 +58,10 @@ class SectionedCommand(UsageCommand):
         """`main_options` are the flags that most users need, with which the help begins."""
         super().__init__(*args, **attributes)
         self.main_options = main_options
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[ARGUMENTS] = list(args)
+        return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
         warnings = describe_ineffective_options(ctx, self.resolve_options(ctx))
