@@ -57,8 +57,13 @@ from dscheck.common.errors import ModelError
 _MAX_ACCESSES: Final = 100_000
 """This ends the analysis of code with too many paths of calls."""
 _USUAL_ERRORS: Final = (
-    *(TypeError, ValueError, LookupError, AttributeError, ArithmeticError),
-    *(RuntimeError, ModelError),
+    TypeError,
+    ValueError,
+    LookupError,
+    AttributeError,
+    ArithmeticError,
+    RuntimeError,
+    ModelError,
 )
 """What an operation of Python or of the notation may raise."""
 
