@@ -1694,8 +1694,13 @@ class Supervisor:
     def has_stalled(self, number: int) -> bool: ...
     def sync_disk(self) -> None:
         """Make all files durable as they are."""
-    def add_folder(self, path: str) -> None:
-        """Add a path at which one of the disk's folders is mounted again."""
+    def add_folder(self, path: str, overlay: tuple[str, Sequence[int]] | None) -> None:
+        """Make this a machine of a crash test, and add the tested folder to its disk.
+
+        `overlay` has the upper layer, and the devices of the folders, the lower files and the upper files.
+        """
+    def list_unmovable_folders(self) -> list[str]:
+        """Return the folders that the overlay has refused to rename."""
     def fill_disk(self, has_last_block: bool) -> None:
         """Fail the calls that need space from now on. With `has_last_block`, the first may be cut short."""
     def watch_stdout(self) -> None:
@@ -1730,6 +1735,12 @@ def enter_namespaces() -> None:
 
 def set_up_namespaces(folders: Sequence[str], visible: Sequence[str]) -> None:
     """As process 1, make all files read-only, and replace `folders` by empty ones, except for `visible`."""
+
+def mount_memory(path: str, size: int) -> None:
+    """Mount an empty file system in memory, which has room for so many bytes."""
+
+def mount_overlay(path: str, upper: str, work: str) -> None:
+    """Cover a read-only folder with an overlay, whose changes go to `upper`."""
 
 def mount_aliases(aliases: Sequence[tuple[str, str]]) -> None:
     """After `set_up_namespaces`, show the first folder of each pair at the second path too."""

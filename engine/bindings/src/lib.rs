@@ -39,7 +39,8 @@ mod _engine {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     #[pymodule_export]
     use crate::supervisor::{
-        Supervisor, enter_namespaces, mount_aliases, set_up_namespaces, share_code_searches,
+        Supervisor, enter_namespaces, mount_aliases, mount_memory, mount_overlay, set_up_namespaces,
+        share_code_searches,
     };
     #[pymodule_export]
     use crate::{

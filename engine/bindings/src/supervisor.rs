@@ -14,7 +14,7 @@ use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
 use dscheck_supervisor::{
-    self as supervisor, FailedCall, JournalEntry, Rules, Stall, StallPoint, Unsynced, isolation,
+    self as supervisor, FailedCall, JournalEntry, Overlay, Rules, Stall, StallPoint, Unsynced, isolation,
 };
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList};
@@ -103,8 +103,20 @@ impl Supervisor {
         Ok(self.0.sync_disk()?)
     }
 
-    fn add_folder(&mut self, path: PathBuf) {
-        self.0.add_folder(path);
+    /// `overlay` has its upper layer, and the devices of its folders, its lower files and its upper files.
+    fn add_folder(&mut self, path: PathBuf, overlay: Option<(PathBuf, [u64; 3])>) -> PyResult<()> {
+        let overlay = overlay.map(|(upper, [folder_device, lower_device, upper_device])| Overlay {
+            path: path.clone(),
+            upper,
+            folder_device,
+            lower_device,
+            upper_device,
+        });
+        Ok(self.0.add_folder(path, overlay)?)
+    }
+
+    fn list_unmovable_folders(&self) -> Vec<String> {
+        self.0.file_uses.unmovable.iter().cloned().collect()
     }
 
     fn fill_disk(&mut self, has_last_block: bool) {
@@ -220,6 +232,16 @@ pub fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResu
 #[pyfunction]
 pub fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
     isolation::mount_aliases(aliases).map_err(to_error)
+}
+
+#[pyfunction]
+pub fn mount_memory(path: PathBuf, size: u64) -> PyResult<()> {
+    isolation::mount_memory(&path, size).map_err(to_error)
+}
+
+#[pyfunction]
+pub fn mount_overlay(path: PathBuf, upper: PathBuf, work: PathBuf) -> PyResult<()> {
+    isolation::mount_overlay(&path, &upper, &work).map_err(to_error)
 }
 
 /// Lets the supervisors that are forked from this process search each program for `rdrand` and for busy

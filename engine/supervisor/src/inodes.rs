@@ -14,6 +14,7 @@
 use std::collections::HashMap;
 use std::ffi::CString;
 use std::fs::{self, File, Metadata};
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
@@ -22,10 +23,15 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::clock::{SECOND, Time};
 use super::disk::identify;
-use super::os;
+use super::{Overlay, os};
 
 /// The minor number of the first renumbered device. Real ones are far lower.
 const FIRST_MINOR: u32 = 100_000;
+/// The inode that a crash test shows for its namespace of process ids. Linux has it for the initial one.
+pub const PID_NAMESPACE: u64 = 0xEFFF_FFFC;
+/// Added to the inode numbers of an overlay's upper files and of its folders, so that all are distinct.
+const UPPER_INODES: u64 = 1 << 48;
+const FOLDER_INODES: u64 = 2 << 48;
 /// Under `relatime`, Linux's default, a read updates an access time that is this old.
 const MAX_ACCESS_AGE: Time = 24 * 3600 * SECOND;
 
@@ -62,8 +68,11 @@ pub struct Inodes {
     first_looks: HashMap<(u64, u64), Timestamp>,
     /// By device and inode. The real time of birth distinguishes a file from an earlier one with its inode.
     times: HashMap<((u64, u64), Option<SystemTime>), Times>,
-    /// The real time, in seconds, shortly before the machine was created.
-    real_start: i64,
+    /// A real time shortly before the machine was created.
+    real_start: Timestamp,
+    overlay: Option<Overlay>,
+    /// The real device and inode of the namespace of process ids, if the program sees `PID_NAMESPACE`.
+    pid_namespace: Option<(u64, u64)>,
 }
 
 impl Inodes {
@@ -85,11 +94,29 @@ impl Inodes {
                 .flat_map(File::metadata)
                 .map(|found| found.dev())
                 .collect(),
-            real_start: created.map_or(read_real_seconds(), |found| found.mtime()) - 60,
+            real_start: [created.map_or(read_real_seconds(), |found| found.mtime()) - 60, 0],
             folders,
             is_isolated,
             ..Inodes::default()
         }
+    }
+
+    /// Adds the folder of a crash test. Its files keep their real times, even if those are very recent.
+    pub fn add_folder(&mut self, path: &Path, overlay: Option<Overlay>) -> io::Result<()> {
+        match &overlay {
+            Some(overlay) => self.disk_devices.extend(overlay.list_devices()),
+            None => self.disk_devices.push(path.metadata()?.dev()),
+        }
+        self.overlay = overlay;
+        self.pid_namespace = Some(identify(&fs::metadata("/proc/self/ns/pid")?));
+        if let Some(Ok(created)) = self.folders.first().map(fs::metadata) {
+            self.real_start = [created.mtime(), created.mtime_nsec()];
+        }
+        Ok(())
+    }
+
+    pub fn is_pid_namespace(&self, id: (u64, u64)) -> bool {
+        self.pid_namespace == Some(id)
     }
 
     pub fn is_on_disk(&self, device: u64) -> bool {
@@ -108,16 +135,31 @@ impl Inodes {
 
     /// Returns the device and the inode that the program sees for the real ones.
     pub fn renumber(&mut self, device: u64, inode: u64) -> (u64, u64) {
-        let next = self.numbers.len() as u64 + 1;
-        let is_counted = self.kernel_devices.contains(&device);
-        let inode = if is_counted { *self.numbers.entry((device, inode)).or_insert(next) } else { inode };
+        let inode = match &self.overlay {
+            Some(overlay) if device == overlay.upper_device => UPPER_INODES + inode,
+            Some(overlay) if device == overlay.folder_device => FOLDER_INODES + self.count(device, inode),
+            _ if self.kernel_devices.contains(&device) => self.count(device, inode),
+            _ if self.is_pid_namespace((device, inode)) => PID_NAMESPACE,
+            _ => inode,
+        };
         (self.renumber_device(device), inode)
     }
 
+    /// Numbers the inodes in the order in which the program first sees them.
+    fn count(&mut self, device: u64, inode: u64) -> u64 {
+        let next = self.numbers.len() as u64 + 1;
+        *self.numbers.entry((device, inode)).or_insert(next)
+    }
+
     pub fn renumber_device(&self, device: u64) -> u64 {
+        let device = self.find_overlay(device).map_or(device, |overlay| overlay.folder_device);
         let private = if self.is_isolated { &self.disk_devices[..] } else { &[] };
         let index = self.kernel_devices.iter().chain(private).position(|&known| known == device);
         index.map_or(device, |index| libc::makedev(0, FIRST_MINOR + index as u32))
+    }
+
+    fn find_overlay(&self, device: u64) -> Option<&Overlay> {
+        self.overlay.as_ref().filter(|overlay| overlay.list_devices().contains(&device))
     }
 
     /// Takes note of any modification of an open file, and returns its times; `None` if it is not the node's.
@@ -129,6 +171,12 @@ impl Inodes {
         }
         let key = (identify(&metadata), metadata.created().ok());
         let mut modified = [metadata.mtime(), metadata.mtime_nsec()];
+        if self.overlay.as_ref().is_some_and(|overlay| overlay.lower_device == metadata.dev()) {
+            // With their real times, git's index and the like still match the user's files.
+            let changed = [metadata.ctime(), metadata.ctime_nsec()];
+            let times = self.times.entry(key).or_insert(Times { changed, ..Times::all(modified) });
+            return Some(times);
+        }
         let is_known = self.times.get(&key).is_some_and(|times| times.modified == modified);
         if !is_known && self.is_real(modified) {
             modified = now;
@@ -174,7 +222,9 @@ impl Inodes {
         let mut paths = self.folders.clone();
         while let Some(path) = paths.pop() {
             let Ok(file) = os::open_handle(&path, false) else { continue };
-            if let Some(metadata) = file.metadata().ok().filter(|found| self.is_on_disk(found.dev())) {
+            let is_own =
+                |found: &Metadata| self.is_on_disk(found.dev()) && self.find_overlay(found.dev()).is_none();
+            if let Some(metadata) = file.metadata().ok().filter(is_own) {
                 visit(self, &file, &metadata);
                 if metadata.is_dir() {
                     paths.extend(
@@ -186,8 +236,8 @@ impl Inodes {
     }
 
     /// Returns whether the kernel has taken this time from the real clock.
-    fn is_real(&self, [seconds, _]: Timestamp) -> bool {
-        (self.real_start..=read_real_seconds() + 1).contains(&seconds)
+    fn is_real(&self, time: Timestamp) -> bool {
+        self.real_start <= time && time[0] <= read_real_seconds() + 1
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
-use super::Supervisor;
 use super::disk::Unsynced;
+use super::{Overlay, Supervisor};
 
 /// What the notices of changes and syncs leave out.
 #[derive(Default)]
@@ -14,12 +14,18 @@ pub struct FileUses {
     pub last_sync: (&'static str, String),
     /// The files of the disk that were mapped for writing, and so can change without a notice.
     pub mapped: BTreeSet<String>,
+    /// The folders that the overlay has refused to rename.
+    pub unmovable: BTreeSet<String>,
 }
 
 impl Supervisor {
-    /// Adds a path at which one of the disk's folders is mounted again.
-    pub fn add_folder(&mut self, path: PathBuf) {
+    /// Makes this a machine of a crash test, and adds the tested folder to its disk.
+    pub fn add_folder(&mut self, path: PathBuf, overlay: Option<Overlay>) -> io::Result<()> {
+        self.is_crash_test = true;
+        self.inodes.add_folder(&path, overlay.clone())?;
+        self.disk.overlay = overlay;
         self.disk.add_folder(path);
+        Ok(())
     }
 
     /// Describes what a power loss could do to the working folder now.

@@ -88,6 +88,23 @@ pub fn mount_aliases(mut aliases: Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
     Ok(())
 }
 
+/// Mounts an empty file system in memory, which has room for so many bytes.
+pub fn mount_memory(path: &Path, bytes: u64) -> io::Result<()> {
+    mount(Path::new("none"), path, c"tmpfs", 0, &CString::new(format!("size={bytes},mode=755"))?)
+}
+
+/// Covers a read-only folder with an overlay, whose changes go to `upper`. `work` is the kernel's scratch
+/// folder beside that.
+///
+/// The options are those that Linux allows without root, so that the mount behaves alike for all users.
+pub fn mount_overlay(path: &Path, upper: &Path, work: &Path) -> io::Result<()> {
+    // The path of a descriptor has no comma or colon, which would need escapes.
+    let handles = [os::open_handle(path, true)?, os::open_handle(upper, true)?, os::open_handle(work, true)?];
+    let [lower, upper, work] = handles.each_ref().map(|handle| os::link_to(handle).display().to_string());
+    let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr,index=off,xino=off");
+    mount(Path::new("none"), path, c"overlay", 0, &CString::new(options)?)
+}
+
 /// Creates a folder, by replacing its nearest existing ancestor with one in memory that has the same entries.
 fn create_in_read_only_folder(path: &Path) -> io::Result<()> {
     let parent = path.ancestors().find(|folder| folder.is_dir()).ok_or(io::ErrorKind::NotFound)?;

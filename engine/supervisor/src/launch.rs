@@ -78,8 +78,12 @@ impl Supervisor {
             words.iter().map(|word| word.as_ptr()).chain([null()]).collect()
         };
         let (command, environment) = (pointers(command), pointers(environment));
-        let mut instructions =
-            filter::build(self.network.is_some(), self.project_folder.is_some(), self.rules);
+        let mut instructions = filter::build(
+            self.network.is_some(),
+            self.project_folder.is_some(),
+            self.is_crash_test,
+            self.rules,
+        );
         let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
         let [start_pipe, ..] = self.streams.program_ends();
         let mut start_byte = 0u8;

@@ -23,6 +23,7 @@
 //! * `network`: carries the connections of a server to other machines.
 //! * `disk`: keeps what would survive a power loss.
 //! * `inspection`: shows that to `dscheck crash`, while the program runs.
+//! * `overlay`: the layers of a large folder in such a test.
 //! * `inodes`, `rdrand`: make the times of files and the processor's random numbers deterministic.
 //! * `rules`: the behaviours that differ between revisions of plans.
 //! * `tracee`, `maps`, `os`: wrap the kernel's interfaces.
@@ -45,6 +46,7 @@ mod launch;
 mod maps;
 mod network;
 mod os;
+mod overlay;
 mod processes;
 pub mod rdrand;
 mod rules;
@@ -77,6 +79,7 @@ use duplicates::{Duplicator, Receiver};
 use inodes::Inodes;
 use network::Network;
 pub use os::FailedCall;
+pub use overlay::Overlay;
 pub use rules::Rules;
 use scheduler::Schedule;
 pub use spinning::share_loops;
@@ -108,6 +111,8 @@ pub struct Caveats {
 pub struct Supervisor {
     /// Whether it is in Linux namespaces of its own, with its own process ids, /tmp and network.
     is_isolated: bool,
+    /// Whether it runs a command or a check of `dscheck crash`.
+    is_crash_test: bool,
     /// Why the addresses of its programs are random; `None` if they are the same in each run.
     pub layout_failure: Option<FailedCall>,
     /// Only where `pidfd_getfd` is denied.
@@ -169,6 +174,7 @@ impl Supervisor {
         os::become_subreaper()?;
         Ok(Supervisor {
             is_isolated,
+            is_crash_test: false,
             layout_failure: launch::fix_addresses().err(),
             receiver: None,
             rules: Rules::default(),

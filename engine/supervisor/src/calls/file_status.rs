@@ -68,7 +68,9 @@ impl Supervisor {
             return Ok(Action::Fail(libc::ENOENT));
         }
         let found = if target.follows { target.path.metadata() } else { target.path.symlink_metadata() };
-        if !found.is_ok_and(|found| self.inodes.covers(found.dev())) {
+        if !found.is_ok_and(|found| {
+            self.inodes.covers(found.dev()) || self.inodes.is_pid_namespace(identify(&found))
+        }) {
             return Ok(Action::Execute);
         }
         if self.execute(call)? < 0 {
@@ -89,6 +91,8 @@ impl Supervisor {
                 None if self.is_isolated => Times::all(now),
                 None => return Ok(Action::Done), // a file of the host
             }
+        } else if self.inodes.is_pid_namespace(id) {
+            Times::all(now)
         } else {
             return Ok(Action::Done);
         };
@@ -131,6 +135,9 @@ impl Supervisor {
             Action::Return(result) => (action, result),
             Action::Fail(_) | Action::Wait(..) => (action, -1),
         };
+        if result == -i64::from(libc::EXDEV) {
+            self.note_failed_move(&entries);
+        }
         // `refresh` finds out by itself which of these the kernel has modified or created.
         let folders = entries.iter().filter_map(|path| os::open_handle(path.parent()?, true).ok());
         let others: Vec<File> = entries.iter().flat_map(|path| os::open_handle(path, false)).collect();

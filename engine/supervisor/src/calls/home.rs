@@ -48,6 +48,9 @@ fn replace_link(link: &Path) -> io::Result<()> {
     if !(is_in_project || target.iter().any(|part| part == HOST_HOME)) {
         return Ok(());
     }
+    if !is_in_project && leads_into_working_folder(&target) {
+        return Ok(());
+    }
     fs::remove_file(link)?;
     if target.is_file() {
         fs::copy(&target, link)?;
@@ -57,4 +60,10 @@ fn replace_link(link: &Path) -> io::Result<()> {
         entries.try_for_each(|entry| symlink(entry.path(), link.join(entry.file_name())))?;
     }
     if is_in_project { project::finish_copy(link, &target) } else { Ok(()) }
+}
+
+/// The folder of a crash test may be in the user's home, and must then get the changes itself.
+fn leads_into_working_folder(path: &Path) -> bool {
+    let Ok(path) = path.canonicalize() else { return false };
+    std::env::current_dir().is_ok_and(|folder| path.starts_with(folder))
 }

@@ -65,6 +65,7 @@ impl Supervisor {
         }
         match call.number {
             stat | lstat | fstat | newfstatat | statx => self.read_status(call),
+            readlink | readlinkat => Ok(self.read_namespace_link(call)),
             getdents64 => self.list_folder(call),
             statfs | fstatfs => self.read_file_system(call),
             mmap if call.arguments[3] as i32 & libc::MAP_SHARED == 0 => self.map_code(call),

@@ -27,6 +27,7 @@
 //! file_notices                 the reports of those changes to the simulation
 //! file_syncs, disk_errors      fsync and its relatives; the writes and syncs that fail
 //! full_disk                    the calls that fail for lack of space
+//! crash_test                   the calls that differ on the machines of `dscheck crash`
 //! host, file_status            entropy, cores and memory; stat, and the times of files
 //! host_files                   the host's files, such as libraries and /etc/passwd
 //! home                         the node's own copies of the files in the user's home and project folders
@@ -44,6 +45,7 @@
 mod batches;
 mod connections;
 mod copies;
+mod crash_test;
 mod descriptors;
 pub mod disk_errors;
 mod early_connections;
@@ -318,10 +320,12 @@ impl Supervisor {
         self.watchdog.is_in_call = true;
         let stop = self.wait_for_stop(call.thread);
         self.watchdog.is_in_call = false;
-        Ok(match stop? {
+        let result = match stop? {
             Stop::Exit(_) => -i64::from(libc::ESRCH),
             _ => call.thread.registers().rax as i64,
-        })
+        };
+        self.require_space(result)?;
+        Ok(result)
     }
 
     /// Fails a call that Linux would allow. A later failure of the run is then undecided. `what` is a noun

@@ -47,7 +47,7 @@ use std::path::{Path, PathBuf};
 
 use dscheck_util::sorting::SharedSort;
 
-use super::Rules;
+use super::{Overlay, Rules};
 pub use content::BLOCK;
 use content::SECTOR;
 use failed_syncs::{ErrorReport, SyncError};
@@ -107,6 +107,8 @@ pub struct PendingSync {
 pub struct Disk {
     /// The node's own folders. Files elsewhere are not affected.
     folders: Vec<PathBuf>,
+    /// The layers of one of those folders, if it has any.
+    pub overlay: Option<Overlay>,
     /// The files that the program has opened for writing since the last power loss. All others are durable.
     files: HashMap<FileId, SharedVersions>,
     /// The files that lose nothing. Without the rule `syncs_ranges`, any synchronous descriptor causes that.
@@ -334,14 +336,20 @@ impl Disk {
     }
 
     /// Returns the regular files in order. It follows no symbolic link, and enters no other file system.
+    ///
+    /// Of an overlay, it returns only the files of the upper layer, since no others can have changed.
     pub fn list_files(&self) -> Vec<(PathBuf, Metadata)> {
         let (mut files, mut folders) = (Vec::new(), self.folders.clone());
+        if let Some(overlay) = &self.overlay {
+            folders.retain(|folder| *folder != overlay.path);
+            folders.push(overlay.upper.clone());
+        }
         while let Some(folder) = folders.pop() {
             let (Ok(parent), Ok(entries)) = (folder.metadata(), fs::read_dir(&folder)) else { continue };
             for entry in entries.flatten() {
                 match entry.metadata() {
                     Ok(found) if found.dev() == parent.dev() && found.is_dir() => folders.push(entry.path()),
-                    Ok(found) if found.is_file() => files.push((entry.path(), found)),
+                    Ok(found) if found.is_file() => files.extend(self.show_file(entry.path(), found)),
                     _ => {}
                 }
             }
@@ -349,5 +357,13 @@ impl Disk {
         files.sort_short_by(|(one, _), (other, _)| one.cmp(other));
         files.dedup_by(|(one, _), (other, _)| one == other); // one folder may lie within another
         files
+    }
+
+    /// Returns the path and the status with which the program sees a file.
+    fn show_file(&self, path: PathBuf, metadata: Metadata) -> Option<(PathBuf, Metadata)> {
+        match self.overlay.as_ref().and_then(|overlay| overlay.find_mounted(&path)) {
+            Some(mounted) => mounted.symlink_metadata().ok().map(|metadata| (mounted, metadata)),
+            None => Some((path, metadata)),
+        }
     }
 }

@@ -20,7 +20,7 @@ from dscheck.common.options import Option, OptionError
 from dscheck.simulation.crash.crash import crash as test_crashes
 from dscheck.simulation.crash.request import CrashRequest
 
-_outputs: Final = Outputs(Output(shared_options.JSON, JSON))
+_outputs: Final = Outputs(Output(shared_options.JSON, JSON), Output(shared_options.JUNIT, "to_junit"))
 _FOLDER: Final = Option("Checks", "folder", "The files before the command, which runs in a copy of DIR.")
 _CHECK: Final = Option(
     "Checks",

@@ -3,13 +3,14 @@
 The *command* changes a folder, and the *check* is a second command that succeeds if the folder is intact.
 Both run on supervised machines, each of which has a copy of the folder at the path of the real one.
 
-    crash           the entry point: tests the command and the check without a fault, and then each fault
+    crash           the entry point
     request         its options
     commands        the command lines and their environment
     contents        the content of a folder, as its differences from the user's
     folders         the user's folder
     machine         a machine with such a folder
     runs            runs the command, and lists its operations and points
+    baseline        tests the command and the check without a fault
     selection       chooses the points, if there are too many
     faults          the states of the folder that each fault can leave; `power_losses` has those of one
     checks          runs the check on a state

@@ -14,52 +14,43 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from hashlib import sha256
 from types import MappingProxyType
-from typing import Protocol
+from typing import TYPE_CHECKING, Final
 
 from dscheck.simulation.machines.server import Entry
 
+if TYPE_CHECKING:
+    from dscheck.simulation.crash.folders import Folder
+
 Changes = Mapping[str, Entry | None]
 """The new entry for each name, or None if it is removed."""
-
-
-class Original(Protocol):
-    """The entries from which a content starts, by relative paths such as `log/1.txt`."""
-
-    @property
-    def names(self) -> Mapping[str, object]: ...
-
-    def read_entry(self, name: str) -> Entry: ...
-
-    def has_entry(self, name: str, entry: Entry) -> bool: ...
-
-    def list_within(self, name: str) -> list[str]: ...
+NO_CHANGES: Final[Changes] = MappingProxyType({})
 
 
 class Content(Mapping[str, Entry]):
     """An immutable mapping from names to entries. Iterating over it costs as much as the whole folder."""
 
-    def __init__(self, original: Original, changes: Changes = MappingProxyType({})) -> None:
-        self._original = original
+    def __init__(self, original: Folder, changes: Changes = NO_CHANGES) -> None:
+        self.original = original
         self.changes = changes
         """Only real differences, so equal contents have equal changes."""
 
     def __getitem__(self, name: str) -> Entry:
         if name not in self:
             raise KeyError(name)
-        return self.changes.get(name) or self._original.read_entry(name)
+        return self.changes.get(name) or self.original.read_entry(name)
 
     def __contains__(self, name: object) -> bool:
         if isinstance(name, str) and name in self.changes:
             return self.changes[name] is not None
-        return name in self._original.names
+        return name in self.original.names
 
     def __iter__(self) -> Iterator[str]:
-        return (name for name in sorted({*self._original.names, *self.changes}) if name in self)
+        return (name for name in sorted({*self.original.names, *self.changes}) if name in self)
 
     def __len__(self) -> int:
-        added = sum(name not in self._original.names for name in self.changes)
+        added = sum(name not in self.original.names for name in self.changes)
         removed = sum(entry is None for entry in self.changes.values())
-        return len(self._original.names) + added - removed
+        return len(self.original.names) + added - removed
 
     def __eq__(self, other: object) -> bool:
         return self.changes == other.changes if isinstance(other, Content) else super().__eq__(other)
@@ -75,17 +66,17 @@ class Content(Mapping[str, Entry]):
                 merged.pop(name, None)
             else:
                 merged[name] = entry
-        return Content(self._original, merged)
+        return Content(self.original, merged)
 
     def _is_original(self, name: str, entry: Entry | None) -> bool:
         if entry is None:
-            return name not in self._original.names
-        return self._original.has_entry(name, entry)
+            return name not in self.original.names
+        return self.original.has_entry(name, entry)
 
     def list_within(self, name: str) -> list[str]:
         """Return the name, if it exists, and those of everything below it, in sorted order."""
         changed = (other for other in self.changes if is_within(other, name))
-        return sorted(other for other in {*self._original.list_within(name), *changed} if other in self)
+        return sorted(other for other in {*self.original.list_within(name), *changed} if other in self)
 
     def remove(self, name: str) -> Content:
         """Return the content without a name, and without everything below it. The name need not exist."""
@@ -99,12 +90,16 @@ class Content(Mapping[str, Entry]):
     @cached_property
     def digest(self) -> bytes:
         """A value that is equal only for equal contents of one folder."""
-        digest = sha256()
-        for name in sorted(self.changes):
-            mode, data = self.changes[name] or Entry(0, b"")
-            digest.update(b"%b\0%d %d\0" % (os.fsencode(name), mode, len(data)))
-            digest.update(data)
-        return digest.digest()
+        return compute_digest(self.changes)
+
+
+def compute_digest(changes: Changes) -> bytes:
+    digest = sha256()
+    for name in sorted(changes):
+        mode, data = changes[name] or Entry(0, b"")
+        digest.update(b"%b\0%d %d\0" % (os.fsencode(name), mode, len(data)))
+        digest.update(data)
+    return digest.digest()
 
 
 def is_within(name: str, folder: str) -> bool:

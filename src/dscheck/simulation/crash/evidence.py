@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
@@ -42,7 +43,10 @@ def account_for_folder(folder: Folder) -> Account:
 def account_for_run(run: Run, final: State, folder: Folder) -> Account:
     """Return what the run without a fault has shown. Its machine must still be open."""
     warnings, left_out = [], []
-    if files := [name for name in run.outside_files if not is_within(name, CACHE_FOLDER)]:
+    if files := [f"~/{name}" for name, entry in final.home.items() if entry and stat.S_ISREG(entry.mode)]:
+        warnings.append(f"the command writes {_join(files)} in a private home, which no fault damages")
+    unseen = (name for name in run.outside_files if not run.machine.is_in_home(name))
+    if files := [name for name in unseen if not is_within(name, CACHE_FOLDER)]:
         warnings.append(f"the command leaves {_join(files)} outside the folder, which the check does not see")
     mapped = [name for name in run.machine.list_mapped_files() if not os.path.isabs(name)]
     if lasting := [name for name in mapped if name in final.entries]:
@@ -92,7 +96,8 @@ def _warn_of_calls(caveats: Caveats) -> Iterator[str]:
         yield "the simulation has no io_uring, so only the command's other way of writing was tested"
 
 
-def account_for_tests(tests: Sequence[FaultTest]) -> Account:
+def account_for_tests(tests: Sequence[FaultTest], stop: str) -> Account:
+    """`stop` says why the test has ended early, if it has."""
     account = Account(assumptions=(_ASSUMPTIONS[KILL], *(_ASSUMPTIONS[test.fault] for test in tests)))
     for test in tests:
         left_out, doubts = [], []
@@ -101,7 +106,9 @@ def account_for_tests(tests: Sequence[FaultTest]) -> Account:
             remedy = (
                 f"use {format_option('points', str(max(one.points for one in tests)))}, or a smaller input"
             )
-            left_out.append(Omission(what, count, "beyond the limit", remedy, may_hide_violation=True))
+            reason = "the command has diverged" if test.has_diverged else "beyond the limit"
+            remedy = "" if stop or test.has_diverged else remedy
+            left_out.append(Omission(what, count, stop or reason, remedy, may_hide_violation=True))
         if not test.failure and (count := len(test.sampled_points)):
             what = f"some outcomes of a power loss at {plural(count, 'point')}"
             left_out.append(Omission(what, count, "many files or names were unsynced"))
@@ -109,7 +116,7 @@ def account_for_tests(tests: Sequence[FaultTest]) -> Account:
             doubts.append(Doubt("the command's file operations differ between runs, so points were missed"))
         account += Account(left_out=tuple(left_out), untested=tuple(doubts))
     if counts := {test.fault: len(test.tried) for test in tests if test.tried}:
-        states = set[object]().union(*(test.states for test in tests))
+        states = set[str]().union(*(test.states for test in tests))
         points = Exercise("point", sum(counts.values()), counts)
         account += Account(exercised=(points, Exercise("distinct state", len(states))))
     return account

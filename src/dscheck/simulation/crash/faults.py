@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
+from time import monotonic
 from typing import Final, NamedTuple
 
 from dscheck.common.jobs import ThreadPool
@@ -51,7 +52,13 @@ class Trial(NamedTuple):
     """Those of the command, if it had a run of its own."""
 
 
-_Job = Callable[[], list[Trial]]
+class _Finished(NamedTuple):
+    """Follows the last trial of a point."""
+
+    point_index: int
+
+
+_Job = Callable[[], Sequence[Trial | _Finished]]
 
 
 @dataclass
@@ -62,7 +69,10 @@ class FaultTest:
     points: int
     """How many there are."""
     tried: set[int] = field(default_factory=set)
-    states: set[object] = field(default_factory=set)
+    """The points whose states have all passed, and that of the failure."""
+    states: set[str] = field(default_factory=set)
+    seconds: float = 0
+    """The real time that those have taken."""
     sampled_points: set[int] = field(default_factory=set)
     """Those at which only some outcomes of a power loss were tried."""
     has_diverged: bool = False
@@ -81,28 +91,41 @@ class FaultTester:
     first_run: Run
     limit: int
     workers: int
-    on_trial: Callable[[FaultTest], None]
+    on_trial: Callable[[], None]
 
-    def test(self, fault: str) -> FaultTest:
+    def list_candidates(self, fault: str) -> list[int]:
+        return [index for index in range(len(self.first_run.points)) if self._is_candidate(fault, index)]
+
+    def test(self, test: FaultTest) -> None:
+        """Try further points, up to the limit. `test` stays valid if this is interrupted."""
         operations, points = self.first_run.operations, self.first_run.points
-        candidates = [index for index in range(len(points)) if self._is_candidate(fault, index)]
-        chosen = choose_points(operations, points, candidates, self.limit)
-        test = FaultTest(fault, len(candidates))
-        jobs = self._list_full_disks(chosen) if fault == DISK_FULL else self._list_crashes(test, set(chosen))
-        with closing(jobs), closing(self._run_in_order(jobs)) as trials:
-            for trial in trials:
-                test.tried.add(trial.point_index)
-                test.states.add(self.checker.identify(trial.state))
-                self.on_trial(test)
-                if trial.caveats:
-                    test.caveats.update(trial.caveats)
-                    start = points[trial.point_index].operation
-                    test.has_diverged |= trial.operations[:start] != operations[:start]
-                if trial.has_hung or not trial.answer.has_passed:
-                    test.failure, test.doubt = trial, _find_doubt(trial, test.caveats)
-                    return test
-        test.tried.update(chosen)  # a point whose states were all known has no trial
-        return test
+        untried = [index for index in self.list_candidates(test.fault) if index not in test.tried]
+        if not untried:
+            return
+        chosen = choose_points(operations, points, untried, self.limit)
+        is_full = test.fault == DISK_FULL
+        jobs = self._list_full_disks(chosen) if is_full else self._list_crashes(test, set(chosen))
+        start = monotonic() - test.seconds
+        with closing(jobs), closing(self._run_in_order(jobs)) as results:
+            for result in results:
+                if isinstance(result, _Finished):
+                    test.tried.add(result.point_index)
+                    test.seconds = monotonic() - start
+                else:
+                    self._add_trial(test, result)
+                if test.failure:
+                    return
+                self.on_trial()
+
+    def _add_trial(self, test: FaultTest, trial: Trial) -> None:
+        if trial.caveats:
+            test.caveats.update(trial.caveats)
+            start = self.first_run.points[trial.point_index].operation
+            test.has_diverged |= trial.operations[:start] != self.first_run.operations[:start]
+        if trial.has_hung or not trial.answer.has_passed:
+            test.doubt, test.failure = _find_doubt(trial, test.caveats), trial
+            test.tried.add(trial.point_index)
+        test.states.add(self.checker.identify(trial.state))
 
     def _is_candidate(self, fault: str, index: int) -> bool:
         points = self.first_run.points
@@ -113,14 +136,14 @@ class FaultTester:
             return points[index + 1] != points[index]  # the last of consecutive writes has promised most
         return not (fault == KILL and operation.effect is Effect.EXIT)
 
-    def _run_in_order(self, jobs: Iterable[_Job]) -> Generator[Trial, None, None]:
+    def _run_in_order(self, jobs: Iterable[_Job]) -> Generator[Trial | _Finished, None, None]:
         """Run the jobs in parallel, but yield their trials in order, so that the result repeats."""
 
-        def run(numbered: tuple[int, _Job]) -> tuple[int, list[Trial]]:
+        def run(numbered: tuple[int, _Job]) -> tuple[int, Sequence[Trial | _Finished]]:
             number, job = numbered
             return number, job()
 
-        finished: dict[int, list[Trial]] = {}
+        finished: dict[int, Sequence[Trial | _Finished]] = {}
         expected = 0
         pool = ThreadPool(run, self.workers, self.host.is_cancelled.set)
         try:
@@ -134,7 +157,7 @@ class FaultTester:
             self.host.is_cancelled.clear()
 
     def _list_crashes(self, test: FaultTest, chosen: set[int]) -> Generator[_Job, None, None]:
-        known = set()
+        known = set(test.states)
         with self.host.start(self.program, self.host.original.entries) as machine:
             run = Run(self.host, machine)
             for index in filter(chosen.__contains__, run.advance()):
@@ -146,7 +169,8 @@ class FaultTester:
                         yield partial(self._try_state, index, state, loss)
                 test.caveats.update(machine.caveats)
                 chosen.remove(index)
-        test.has_diverged = bool(chosen)
+                yield partial(_finish, index)
+        test.has_diverged |= bool(chosen)
 
     def _has_repeated(self, run: Run, index: int) -> bool:
         point = run.points[index]
@@ -165,7 +189,7 @@ class FaultTester:
         if unsynced.is_sampled:
             test.sampled_points.add(index)
         for loss in unsynced.list_outcomes():
-            yield state._replace(entries=loss.entries), loss
+            yield state._replace(entries=self.host.original.compare(loss.entries)), loss
 
     def _try_state(self, index: int, state: State, loss: PowerLoss | None) -> list[Trial]:
         point, operations = self.first_run.points[index], self.first_run.operations
@@ -174,6 +198,7 @@ class FaultTester:
     def _list_full_disks(self, chosen: Iterable[int]) -> Generator[_Job, None, None]:
         for index in chosen:
             yield partial(self._try_full_disks, index)
+            yield partial(_finish, index)
 
     def _try_full_disks(self, index: int) -> list[Trial]:
         """A write that spans blocks can fail in two ways: at once, or after its first part."""
@@ -198,6 +223,10 @@ class FaultTester:
         answer, has_hung = self.checker.check(state), run.exit_status is None
         trial = Trial(index, point, run.operations, state, answer, None, has_hung, machine.caveats)
         return trial, run.has_short_write
+
+
+def _finish(index: int) -> list[_Finished]:
+    return [_Finished(index)]
 
 
 def _find_doubt(trial: Trial, command_caveats: Caveats) -> str:

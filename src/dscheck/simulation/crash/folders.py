@@ -1,119 +1,173 @@
-"""The content of a folder in memory: its entries by relative paths, such as `log/1.txt`."""
+"""The user's folder. One scan lists its entries by relative paths, such as `log/1.txt`.
+
+A file is read only when its content is needed, which for most files of a large folder is never.
+"""
 
 from __future__ import annotations
 
 import os
+import re
+import shutil
 import stat
+from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
+from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import format_size
 from dscheck.simulation.crash.contents import Content
 from dscheck.simulation.crash.contents import is_within as is_within
-from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.server import Entries, Entry
 
-_MAX_BYTES: Final = 256 << 20
-"""Each check gets a copy in memory, on a machine that has 1 GiB for it."""
+_ORDINARY_TYPES: Final = (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK)
 
 
-@dataclass
 class Folder:
-    """The user's folder, as it is before the command."""
+    """The user's folder, as it is before the command. `path` is absolute, and has no symbolic link."""
 
-    path: Path
-    """It is absolute, and leads through no symbolic link."""
-    names: dict[str, Entry] = field(default_factory=dict)
-    times: dict[str, int] = field(default_factory=dict)
-    """When each entry was modified, in nanoseconds."""
-    special_files: list[str] = field(default_factory=list)
-    """The sockets, named pipes and devices, which are not among the entries."""
-    linked_files: list[str] = field(default_factory=list)
-    """The files that have another name in the folder. Each name becomes a file of its own."""
+    def __init__(self, path: Path, statuses: Mapping[str, os.stat_result]) -> None:
+        self.path = path
+        self.names = {
+            name: one for name, one in statuses.items() if stat.S_IFMT(one.st_mode) in _ORDINARY_TYPES
+        }
+        """The status of each file, folder and symbolic link."""
+        self.special_files = sorted(statuses.keys() - self.names.keys())
+        """The sockets, named pipes and devices, which are not among the entries."""
+        self._sorted_names = sorted(self.names)
+        self._known: dict[str, Entry] = {}
 
     @classmethod
     def read(cls, given: Path) -> Folder:
-        """Raises DscheckError if the folder is missing, unreadable or too large."""
+        """Raises DscheckError if the folder is missing or unreadable."""
         if not given.is_dir():
             raise DscheckError(
                 f"there is no folder {given}; create it, with the files that the command needs"
             )
-        folder = cls(given.resolve())
+        path = given.resolve()
         try:
-            statuses = dict(_walk(folder.path, ""))
-            size = sum(status.st_size for status in statuses.values())
-            if size > _MAX_BYTES:
-                raise DscheckError(
-                    f"{given} has {format_size(size)}, and each check needs a copy; "
-                    f"use a folder with at most {format_size(_MAX_BYTES)}"
-                )
-            for name, status in statuses.items():
-                folder._add(name, status)
+            return cls(path, dict(_walk(str(path), "")))
         except OSError as error:
             raise DscheckError(f"cannot read {error.filename}: {error.strerror}") from error
-        counts = Counter((status.st_dev, status.st_ino) for status in statuses.values())
-        folder.linked_files = [name for name, one in statuses.items() if counts[one.st_dev, one.st_ino] > 1]
-        return folder
-
-    def _add(self, name: str, status: os.stat_result) -> None:
-        if stat.S_ISREG(status.st_mode):
-            content = (self.path / name).read_bytes()
-        elif stat.S_ISLNK(status.st_mode):
-            content = os.fsencode(os.readlink(self.path / name))
-        elif stat.S_ISDIR(status.st_mode):
-            content = b""
-        else:
-            self.special_files.append(name)
-            return
-        self.names[name], self.times[name] = Entry(status.st_mode, content), status.st_mtime_ns
 
     @property
     def entries(self) -> Content:
         return Content(self)
 
+    @cached_property
+    def linked_files(self) -> list[str]:
+        """The files that have another name in the folder. In a copy, each name is a file of its own."""
+        inodes = {
+            name: (one.st_dev, one.st_ino)
+            for name, one in self.names.items()
+            if one.st_nlink > 1 and not stat.S_ISDIR(one.st_mode)
+        }
+        counts = Counter(inodes.values())
+        return sorted(name for name, inode in inodes.items() if counts[inode] > 1)
+
+    @cached_property
+    def size(self) -> int:
+        return self.measure(self.names)
+
+    def measure(self, names: Iterable[str]) -> int:
+        """Return the bytes of these entries. Those that it lacks have none."""
+        return sum(self.names[name].st_size for name in names if name in self.names)
+
+    def compute_fingerprint(self) -> str:
+        """Return a value that changes with any entry."""
+        summaries = [(name, _summarize(self.names[name])) for name in self._sorted_names]
+        return sha256(ascii(summaries).encode()).hexdigest()
+
+    def find_change(self) -> str:
+        """Scan it again, and return the name of a file that has changed, come or gone; empty if none has."""
+        try:
+            present = {name: _summarize(status) for name, status in _walk(str(self.path), "")}
+        except OSError as error:
+            return str(error.filename)
+        changed = [
+            name for name, status in self.names.items() if present.pop(name, None) != _summarize(status)
+        ]
+        return min([*changed, *(present.keys() - set(self.special_files))], default="")
+
+    def has_mount_point(self) -> bool:
+        """Return whether something is mounted below its top."""
+        for line in Path("/proc/self/mountinfo").read_bytes().splitlines():
+            place = re.sub(rb"\\([0-7]{3})", lambda code: bytes([int(code[1], 8)]), line.split()[4])
+            if self.path in Path(os.fsdecode(place)).parents:
+                return True
+        return False
+
     def read_entry(self, name: str) -> Entry:
-        return self.names[name]
+        if name not in self._known:
+            try:
+                self._known[name] = Entry(self.names[name].st_mode, self._read_content(name))
+            except OSError as error:
+                raise DscheckError(f"cannot read {error.filename}: {error.strerror}") from error
+        return self._known[name]
+
+    def _read_content(self, name: str) -> bytes:
+        mode = self.names[name].st_mode
+        if stat.S_ISLNK(mode):
+            return os.fsencode(os.readlink(self.path / name))
+        return (self.path / name).read_bytes() if stat.S_ISREG(mode) else b""
 
     def has_entry(self, name: str, entry: Entry) -> bool:
-        return self.names.get(name) == entry
+        status = self.names.get(name)
+        if status is None or status.st_mode != entry.mode:
+            return False
+        if stat.S_ISREG(entry.mode) and status.st_size != len(entry.content):
+            return False
+        return self.read_entry(name) == entry
 
     def list_within(self, name: str) -> list[str]:
-        return [other for other in self.names if is_within(other, name)]
+        """Return the name, if it exists, and those of everything below it."""
+        start = bisect_left(self._sorted_names, f"{name}/")
+        end = bisect_left(self._sorted_names, f"{name}0")  # "0" is the character after "/"
+        return ([name] if name in self.names else []) + self._sorted_names[start:end]
 
     def list_changes(self, entries: Entries) -> list[str]:
         """Return the names that another content has added, changed or removed."""
-        return sorted(self._compare(entries).changes)
+        return sorted(self.compare(entries).changes)
 
-    def compute_digest(self, entries: Entries) -> bytes:
-        """Return a value that is equal only for equal contents."""
-        return self._compare(entries).digest
-
-    def _compare(self, entries: Entries) -> Content:
+    def compare(self, entries: Entries) -> Content:
         if isinstance(entries, Content):
             return entries
         return self.entries.update({**dict.fromkeys(self.names), **entries})
 
+    def write_copy(self, path: Path, content: Content) -> None:
+        """Create a real folder with this content. Its owner can write to all folders in it."""
+        path.mkdir()
+        for name in content:
+            if name not in content.changes and stat.S_ISREG(self.names[name].st_mode):
+                shutil.copy2(self.path / name, path / name)
+            else:
+                _write_entry(path / name, content[name])
 
-def _walk(root: Path, prefix: str) -> Iterator[tuple[str, os.stat_result]]:
-    for child in sorted(os.listdir(root / prefix)):
-        name = prefix + child
-        status = os.lstat(root / name)
-        yield name, status
+
+def _summarize(status: os.stat_result) -> tuple[int, ...]:
+    """A folder's time and size are left out, since they also change with a temporary file."""
+    if stat.S_ISDIR(status.st_mode):
+        return (status.st_mode,)
+    return status.st_mode, status.st_size, status.st_mtime_ns
+
+
+def _walk(root: str, prefix: str) -> Iterator[tuple[str, os.stat_result]]:
+    with os.scandir(f"{root}/{prefix}") as children:
+        statuses = [(prefix + child.name, child.stat(follow_symlinks=False)) for child in children]
+    yield from statuses
+    for name, status in statuses:
         if stat.S_ISDIR(status.st_mode):
             yield from _walk(root, f"{name}/")
 
 
-def write_folder(path: Path, entries: Entries) -> None:
-    """Create a real folder with this content. Its owner can write to all folders in it."""
-    path.mkdir()
-    writable = {
-        name: Entry(mode | stat.S_IRWXU if stat.S_ISDIR(mode) else mode, content)
-        for name, (mode, content) in sorted(entries.items())
-    }
-    launcher.write_files(str(path), writable, None)
-    for name in entries:
-        os.utime(path / name, follow_symlinks=False)  # they have the date of the simulation
+def _write_entry(path: Path, entry: Entry) -> None:
+    if stat.S_ISLNK(entry.mode):
+        os.symlink(entry.content, path)
+    elif stat.S_ISDIR(entry.mode):
+        path.mkdir()
+        path.chmod(stat.S_IMODE(entry.mode) | stat.S_IRWXU)
+    else:
+        path.write_bytes(entry.content)
+        path.chmod(stat.S_IMODE(entry.mode))

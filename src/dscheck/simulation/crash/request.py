@@ -8,7 +8,7 @@ from typing import Annotated, Final
 
 from dscheck.common.account import check_strictness
 from dscheck.common.options import Option, OptionError, require_positive
-from dscheck.common.shared_options import ALLOW_VACUOUS, FAULT, STRICT, WORKERS
+from dscheck.common.shared_options import ALLOW_VACUOUS, FAULT, STRICT, TIME, WORKERS
 from dscheck.common.spelling import suggest
 
 KILL: Final = "kill"
@@ -34,10 +34,11 @@ class CrashRequest:
     strict: Annotated[bool, STRICT] = False
     points: Annotated[int, _POINTS] = 200
     run_timeout: Annotated[float, _TIMEOUT] = 300
+    seconds: Annotated[float | None, TIME] = None
     workers: Annotated[int | None, WORKERS] = None
 
     def __post_init__(self) -> None:
-        require_positive(self, "points", "run_timeout", "workers")
+        require_positive(self, "points", "run_timeout", "seconds", "workers")
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
         if isinstance(self.faults, str):
             raise OptionError(f"faults={self.faults!r}: write a list, as in [{self.faults!r}]")

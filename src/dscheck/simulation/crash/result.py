@@ -12,17 +12,17 @@ from typing import Any, Final
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import create_folder
-from dscheck.common.formatting import join_first, join_with_or, plural, shorten
+from dscheck.common.formatting import format_duration, join_first, join_with_or, plural, shorten
 from dscheck.common.notices import Notice, describe_notices
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.html import render_page
-from dscheck.common.report.tree import Block, Fact, Facts, Preformatted, Report
+from dscheck.common.report.tree import Block, Check, Fact, Facts, Preformatted, Report
 from dscheck.common.stored import CRASH
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.simulation.crash.diagnosis import advise, describe_damage
 from dscheck.simulation.crash.faults import FaultTest, Trial
-from dscheck.simulation.crash.folders import Folder, write_folder
+from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER
 from dscheck.simulation.crash.runs import Operation
 
@@ -48,6 +48,10 @@ class CrashTest(Outcome):
     _tests: Sequence[FaultTest]
     into: Path | None = None
     """Where the damaged folders are kept, each under the name of its fault."""
+    seconds: float = 0
+    """The real time that it took."""
+    stop: str = ""
+    """Why it ended before its last point, such as "it was interrupted"; otherwise empty."""
 
     @property
     def verdict(self) -> Verdict:
@@ -55,8 +59,23 @@ class CrashTest(Outcome):
         failures = self._list_failures()
         if any(not test.doubt for test, _ in failures):
             return Verdict.VIOLATED
-        is_complete = not failures and all(len(test.tried) == test.points for test in self._tests)
-        return self.account.verdict(complete=is_complete)
+        return self.account.verdict(complete=not (failures or self.stop or self._count_untried()))
+
+    def _count_untried(self) -> int:
+        """A fault ends at its first failure, so its other points do not count."""
+        return sum(test.points - len(test.tried) for test in self._tests if not test.failure)
+
+    def _estimate_rest(self) -> float | None:
+        """Return the seconds that the untried points would take; None if no point was tried."""
+        begun = [test for test in self._tests if test.tried and not test.failure]
+        if not begun:
+            return None
+        average = sum(test.seconds for test in begun) / sum(len(test.tried) for test in begun)
+        return sum(
+            (test.points - len(test.tried)) * (test.seconds / len(test.tried) if test.tried else average)
+            for test in self._tests
+            if not test.failure
+        )
 
     def _list_failures(self) -> list[tuple[FaultTest, Trial]]:
         """The violations come first."""
@@ -72,7 +91,7 @@ class CrashTest(Outcome):
                 return f"{name} is undecided: after {_name_fault(test, trial)}, {test.doubt}"
             return f"{name} does not keep its files intact: the check fails after {_name_fault(test, trial)}"
         if self.verdict is not Verdict.HOLDS:
-            return f"{name} is undecided: {self.account.obstacle or 'some points were left out'}"
+            return f"{name} is undecided: {self.stop or self.account.obstacle or 'some points were left out'}"
         faults = join_with_or(_NOUNS[test.fault] for test in self._tests)
         return self.account.qualify(f"{name} keeps its files intact after {faults} at any point")
 
@@ -90,7 +109,7 @@ class CrashTest(Outcome):
         """Return the content of the report."""
         failures = self._list_failures()
         if not failures:
-            facts = [*self.account.describe(), *self._describe_notices()]
+            facts = [*self.account.describe(), *self._describe_rest(), *self._describe_notices()]
             return Report(self.sentence(), self.verdict, [Facts(facts)])
         test, trial = failures[0]
         cause = test.doubt or advise(test.fault, trial, self._folder)
@@ -99,6 +118,13 @@ class CrashTest(Outcome):
         facts += describe_notices(self.list_notices())  # no option accepts a failure, so there is no advice
         blocks: list[Block] = [Preformatted(list(_format_operations(test, trial))), Facts(facts)]
         return Report(self.sentence(), self.verdict, blocks)
+
+    def _describe_rest(self) -> Iterator[Fact]:
+        count, seconds = self._count_untried(), self._estimate_rest()
+        if count and seconds is not None:
+            yield Fact(
+                "untried", f"{plural(count, 'point')}, which would take about {format_duration(seconds)}"
+            )
 
     def _describe_failure(self, test: FaultTest, trial: Trial) -> Iterator[Fact]:
         yield Fact("damage", join_first(describe_damage(trial, self._folder)) or "the folder is unchanged")
@@ -116,7 +142,8 @@ class CrashTest(Outcome):
         causes = {cause}
         for test in self._tests:
             if not test.failure:
-                yield Fact(test.fault, f"passes at {plural(len(test.tried), 'point')}", "note")
+                text = f"passes at {plural(len(test.tried), 'point')}" if test.tried else "was not tried"
+                yield Fact(test.fault, text, "note")
             elif test is not shown:
                 cause = test.doubt or advise(test.fault, test.failure, self._folder)
                 outcome = "is undecided" if test.doubt else "fails too"
@@ -127,6 +154,16 @@ class CrashTest(Outcome):
     def to_html(self) -> str:
         """Return the report as a self-contained HTML page."""
         return render_page(self.report(), __package__)
+
+    def to_junit(self) -> str:
+        """Return a JUnit XML report with a test case for each fault, and one for the whole."""
+        from dscheck.common.report.junit import list_case_facts, render_suite  # seldom needed
+
+        kind = "failure" if self.verdict is Verdict.VIOLATED else "error"
+        problem = None if self else (kind, self.sentence())
+        whole = Check("keeps its files intact", problem, list_case_facts(self, self.account.describe()))
+        checks = [whole, *map(_build_check, self._tests)]
+        return render_suite(self.report(), checks, Path(self.command[0]).name, self.seconds)
 
     def save(self, into: Path | None = None) -> CrashTest:
         """Keep the damaged folder of each failure, and return the result that says where.
@@ -142,7 +179,7 @@ class CrashTest(Outcome):
         with create_folder(into or default, numbered=into is None) as path:
             try:
                 for test, trial in failures:
-                    write_folder(path / test.fault, trial.state.entries)
+                    self._folder.write_copy(path / test.fault, self._folder.compare(trial.state.entries))
                     if trial.state.output:
                         (path / f"{test.fault}-output.txt").write_bytes(trial.state.output)
             except OSError as error:
@@ -158,6 +195,9 @@ class CrashTest(Outcome):
             "check": self._check,
             "folder": str(self._folder.path),
             "operations": list(map(str, self._operations)),
+            "seconds": self.seconds,
+            "stop": self.stop,
+            "seconds_for_rest": self._estimate_rest(),
             "faults": [
                 {
                     "fault": test.fault,
@@ -189,6 +229,17 @@ class CrashTest(Outcome):
 def list_last_lines(output: str) -> list[str]:
     lines = [line.rstrip() for line in output.splitlines() if line.strip()]
     return [shorten(line, _MAX_WIDTH) for line in lines[-_OUTPUT_LINES:]]
+
+
+def _build_check(test: FaultTest) -> Check:
+    if test.failure:
+        fault = _name_fault(test, test.failure)
+        if test.doubt:
+            return Check(test.fault, ("error", f"after {fault}, {test.doubt}"))
+        return Check(test.fault, ("failure", f"the check fails after {fault}"))
+    if len(test.tried) < test.points:
+        return Check(test.fault, ("error", f"only {len(test.tried):,} of {test.points:,} points were tried"))
+    return Check(test.fault)
 
 
 def _name_fault(test: FaultTest, trial: Trial) -> str:

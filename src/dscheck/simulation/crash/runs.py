@@ -18,9 +18,9 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from dscheck.common.formatting import shorten
+from dscheck.simulation.crash.contents import NO_CHANGES, Changes, Content
 from dscheck.simulation.crash.machine import FolderHost, FolderMachine
 from dscheck.simulation.machines.machine import Turn
-from dscheck.simulation.machines.server import Entries
 from dscheck.simulation.servers.segments import Kind, decode_segments
 
 RENAMES: Final = ("rename", "renameat", "renameat2")
@@ -62,10 +62,12 @@ class Point(NamedTuple):
 class State(NamedTuple):
     """What the check gets to see."""
 
-    entries: Entries
+    entries: Content
     output: bytes = b""
     """The command's standard output."""
     exit_status: int | None = None
+    home: Changes = NO_CHANGES
+    """What it has changed in its private home folder."""
 
 
 class Run:
@@ -78,16 +80,20 @@ class Run:
         self.exit_status: int | None = None
         """As in a shell, 128 plus its number stands for a signal."""
         self.has_short_write = False
-        self.outside_files: set[str] = set()
-        """The files in the machine's temporary folders that it has written, and not removed."""
         self.log = bytearray()
         """What it has printed to both streams."""
         self._output = bytearray()
         self._written: set[str] = set()
         self._syncs: list[tuple[bytes, int]] = []
         """The data of the notice, and the operation, of each sync that has not ended."""
-        self._existing = set(host.original.entries)
+        self._exists: dict[str, bool] = {}
+        """Whether each name that it has changed exists now."""
         machine.watch()
+
+    @property
+    def outside_files(self) -> list[str]:
+        """The files in the machine's temporary folders that it has written, and not removed."""
+        return [name for name, exists in self._exists.items() if exists and os.path.isabs(name)]
 
     def advance(self) -> Iterator[int]:
         """Run the command to its end. Yield the index of each point, while the command is stopped there."""
@@ -104,7 +110,7 @@ class Run:
     def read_state(self) -> State:
         entries = self.machine.read_folder(self._written)
         self._written.clear()
-        return State(entries, bytes(self._output), self.exit_status)
+        return State(entries, bytes(self._output), self.exit_status, self.machine.read_home())
 
     def _read_turn(self, turn: Turn) -> None:
         for _, data in turn.log:
@@ -147,14 +153,14 @@ class Run:
 
     def _add_change(self, call: str, paths: tuple[str, ...]) -> None:
         is_outside = os.path.isabs(paths[-1])
-        names = self.outside_files if is_outside else self._existing
         remark = ""
         if call in OPENINGS:
-            remark = "(truncates)" if paths[0] in names else "(creates)"
+            existed = self._exists.get(paths[0], paths[0] in self._host.original.names)
+            remark = "(truncates)" if existed else "(creates)"
         if call in (*RENAMES, *DELETIONS):
-            names.discard(paths[0])
+            self._exists[paths[0]] = False
         if call not in DELETIONS:
-            names.add(paths[-1])
+            self._exists[paths[-1]] = True
         if not is_outside:
             self._written.update(paths)
             self._add(Operation(Effect.CHANGE, call, paths, remark))

@@ -10,8 +10,8 @@ also imports this file, for the definitions that both sides share.
 Its standard input is a Unix socket, over which it receives one connection per machine. On each connection:
 
     1. The first message is the machine's configuration.
-    2. Each further one names a method of the engine's `Supervisor` or of `WatchedFolder`, or a function of
-       this file, with its arguments. The reply is a pair: an error or None, and the result. An error is
+    2. Each further one names a method of the engine's `Supervisor` or of a class of this file, or a
+       function, with its arguments. The reply is a pair: an error or None, and the result. An error is
        its message, the system call that failed if that is known, and its errno.
     3. Requests for turns are frequent, so the engine's `serve_turns` answers them itself, in its own format.
        It returns at the first message of another kind.
@@ -30,8 +30,10 @@ CPython draws its hash seed first of all.
 from __future__ import annotations
 
 import _imp
+import errno
 import marshal
 import os
+import shutil
 import socket
 import stat
 import struct
@@ -40,11 +42,12 @@ import warnings
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
+from copy import copy
 from functools import partial
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from importlib.util import MAGIC_NUMBER, source_from_cache, source_hash
 from itertools import islice
-from tempfile import TemporaryDirectory
+from tempfile import NamedTemporaryFile, TemporaryDirectory
 from types import ModuleType
 from typing import Any, Final
 
@@ -57,6 +60,8 @@ _HOST_PROJECT: Final = "dscheck-host-project"
 _HOME: Final = "dscheck-home"
 _HOST_HOME: Final = "dscheck-host-home"
 _XDG_FOLDERS: Final = (".cache", ".config", ".local", ".local/share", ".local/state")
+_OPAQUE: Final = "user.overlay.opaque"
+"""This attribute marks a folder of an overlay's upper layer that hides the lower one of its name."""
 _PACKET_BYTES: Final = 1 << 14
 START_SECONDS: Final = 1_893_456_000
 """The wall clock at the start of a run, 2030-01-01. It equals the engine's `EPOCH`."""
@@ -125,9 +130,11 @@ class WatchedFolder:
         changed = [name for name, status in self._known.items() if old.get(name) != status]
         return changed, [name for name in old if name not in self._known]
 
-    def take_changes(self, written: Collection[str] = ()) -> FolderChanges:
+    def take_changes(self, written: Collection[str] = (), max_bytes: int | None = None) -> FolderChanges:
         """`written` names files that may have changed within one tick of the clock that stamps them."""
         changed, removed = self.refresh()
+        if max_bytes and sum(os.lstat(f"{self.path}/{name}").st_size for name in changed) >= max_bytes:
+            raise _NoSpaceError(errno.ENOSPC, os.strerror(errno.ENOSPC))  # a sparse file can be so large
         statuses = {self._known[name] for name in written if name in self._known}
         changed += [name for name, status in self._known.items() if status in statuses]
         return {name: self._read(name) for name in changed}, removed
@@ -155,6 +162,95 @@ class WatchedFolder:
 
 class _ChownError(OSError):
     call = "chown"
+
+
+class _NoSpaceError(OSError):
+    """The same error as the supervisor's, when a crash test has filled the machine's own disk."""
+
+    call = "write"
+
+
+EntryChanges = Mapping[str, tuple[int, bytes] | None]
+"""The mode and the content of each entry, or None if it is gone."""
+
+
+class CrashFolders:
+    """The folders whose content a crash test sets and reads: the tested one, and the private home.
+
+    The machine's version of the tested folder is in memory. It is either a whole copy, or the upper layer of
+    an overlay over the real folder.
+    """
+
+    def __init__(self, engine: ModuleType, supervisor: Any, homes: str) -> None:
+        self._engine, self._supervisor, self._homes = engine, supervisor, homes
+        self._memory = os.getcwd()
+        self._upper = WatchedFolder(f"{self._memory}/upper")
+        self._home = WatchedFolder(f"{homes}/{_HOME}")
+        self._capacity = 0
+
+    def mount_folder(self, path: str, capacity: int, lower_file: str | None) -> None:
+        """Make `path` the working directory. With the name of any file in it, that becomes an overlay."""
+        self._capacity, upper, work = capacity, self._upper.path, f"{self._memory}/work"
+        self._engine.mount_memory(self._memory, capacity)
+        os.mkdir(upper)
+        overlay = None
+        if lower_file is None:
+            self._engine.mount_aliases([(upper, path)])
+        else:
+            os.mkdir(work)
+            os.setxattr(work, _OPAQUE, b"y")  # before Linux 6.6 this fails, and so would the overlay later
+            self._engine.mount_overlay(path, upper, work)
+            with NamedTemporaryFile(dir=path) as upper_file:
+                samples = path, f"{path}/{lower_file}", upper_file.name
+                overlay = upper, [os.lstat(sample).st_dev for sample in samples]
+        os.chdir(path)
+        self._supervisor.add_folder(path, overlay)
+
+    def fill_folder(self, removed: Collection[str], changes: EntryChanges, times: Mapping[str, int]) -> None:
+        """Remove some entries, then make the changes, and then set modification times, in nanoseconds."""
+        _write_changes(".", dict.fromkeys(removed))
+        _write_changes(".", changes)
+        for name, time in times.items():
+            os.utime(name, ns=(time, time), follow_symlinks=False)
+
+    def fill_home(self, real_home: str, changes: EntryChanges) -> str:
+        """Create the home folder, and return its path."""
+        home = create_home(self._homes, real_home, shared=os.getcwd())
+        self._home.refresh()
+        _write_changes(home, changes)
+        return home
+
+    def list_hiding(self) -> list[str]:
+        """Return the names at which the upper layer hides all that the lower one has."""
+        upper = self._upper.path
+        paths = []
+        for folder, subfolders, files in os.walk(upper):
+            paths += [f"{folder}/{name}" for name in files]  # a deletion leaves a device file
+            for path in (f"{folder}/{name}" for name in subfolders):
+                if os.path.islink(path) or _OPAQUE in os.listxattr(path):
+                    paths.append(path)
+        return [path.removeprefix(f"{upper}/") for path in paths]
+
+    def read_folder(self, written: Collection[str]) -> FolderChanges:
+        """Return the changes of the copy or the upper layer since the last call, which are all at first."""
+        return self._upper.take_changes(written, self._capacity)
+
+    def read_home(self) -> FolderChanges:
+        """Return how the home folder differs from a new one."""
+        return copy(self._home).take_changes((), self._capacity)
+
+
+def _write_changes(root: str, changes: EntryChanges) -> None:
+    """A folder that stays a folder keeps its content. Each other entry is created anew."""
+    # All removals come first. Later, a name below a removed folder could lead through a new link.
+    for name, entry in sorted(changes.items()):
+        path = f"{root}/{name}"
+        if os.path.islink(path) or not os.path.isdir(path):
+            with suppress(FileNotFoundError):
+                os.unlink(path)
+        elif entry is None or not stat.S_ISDIR(entry[0]):
+            shutil.rmtree(path)
+    write_files(root, {name: entry for name, entry in sorted(changes.items()) if entry}, None)
 
 
 def read_files(
@@ -219,21 +315,27 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
             _change_owner(path, owner)
 
 
-def create_home(parent: str, real_home: str) -> str:
+def create_home(parent: str, real_home: str, shared: str | None = None) -> str:
     """Create a node's home folder, with links to the entries of the user's, and return its path.
 
-    The supervisor replaces a link by a copy before the node changes it; see its `calls/home.rs`.
+    The supervisor replaces a link by a copy before the node changes it; see its `calls/home.rs`. Links into
+    the folder `shared` stay.
     """
     home, original = f"{parent}/{_HOME}", f"{parent}/{_HOST_HOME}"
     os.symlink(real_home, original)
-    for folder in ("", *_XDG_FOLDERS):
+    folders = [name for name in _XDG_FOLDERS if not (shared and _leads_into(f"{original}/{name}", shared))]
+    for folder in ("", *folders):
         os.mkdir(f"{home}/{folder}")
         os.chmod(f"{home}/{folder}", 0o777)  # a server may run as another user
         with suppress(OSError):
             for name in sorted(os.listdir(f"{original}/{folder}")):
-                if (entry := os.path.join(folder, name)) not in _XDG_FOLDERS:
+                if (entry := os.path.join(folder, name)) not in folders:
                     os.symlink(f"{original}/{entry}", f"{home}/{entry}")
     return home
+
+
+def _leads_into(path: str, folder: str) -> bool:
+    return os.path.commonpath([os.path.realpath(path), folder]) == folder
 
 
 def create_project(parent: str, real_project: str) -> str:
@@ -391,6 +493,7 @@ def _supervise(
         watched = WatchedFolder(os.getcwd())
         # On a file system of its own, the home's links do not shift the inode numbers of the node's data.
         homes = folders[1] if len(folders) > 1 else folders[0]
+        crash_folders = CrashFolders(engine, supervisor, homes)
         unsaved = [*visible, *aliases.values(), f"{homes}/{_HOME}", f"{homes}/{_HOST_HOME}"]
         project = f"{folders[0]}/{PROJECT_FOLDER}"
         unsaved += [project, f"{folders[0]}/{_HOST_PROJECT}"]
@@ -408,9 +511,8 @@ def _supervise(
                     connection.reply(supervisor.set_project_folder(create_project(folders[0], *arguments)))
                 elif method in ("take_changes", "refresh"):
                     connection.reply(getattr(watched, method)(*arguments))
-                elif method == "move_working_folder":
-                    _move_working_folder(engine, supervisor, *arguments)
-                    connection.reply(None)
+                elif hasattr(CrashFolders, method):
+                    connection.reply(getattr(crash_folders, method)(*arguments))
                 elif method == "write_files":
                     entries, owner = arguments
                     write_files(".", entries, owner)
@@ -423,15 +525,6 @@ def _supervise(
             supervisor.kill()
     except (OSError, ValueError) as error:
         connection.reply_with_error(error)
-
-
-def _move_working_folder(engine: ModuleType, supervisor: Any, path: str, times: Mapping[str, int]) -> None:
-    """Mount the working directory at another path, and set the modification times of some of its entries."""
-    for name, time in times.items():
-        os.utime(name, ns=(time, time), follow_symlinks=False)
-    engine.mount_aliases([(os.getcwd(), path)])
-    os.chdir(path)
-    supervisor.add_folder(path)
 
 
 def _load_engine(path: str) -> ModuleType:

@@ -75,7 +75,7 @@ class UnsupportedError(DscheckError):
     """The supervisor cannot run on this system. The message is the reason."""
 
 
-class _SupervisorError(DscheckError):
+class SupervisorError(DscheckError):
     def __init__(self, action: str, reason: str, failure: FailedCall | None = None) -> None:
         super().__init__(f"cannot {action}: {reason}")
         self.reason, self.failure = reason, failure
@@ -112,7 +112,7 @@ class SupervisedHost(Host):
             is_probe_missing = problem.failure is not None and problem.failure.call == "execve"
             raise UnsupportedError(str(problem) if is_probe_missing else problem.reason)
 
-    def _configure(self, *, is_isolated: bool) -> _SupervisorError | None:
+    def _configure(self, *, is_isolated: bool) -> SupervisorError | None:
         """Choose the folders, and try to start a program with them. Return why that failed, if it did."""
         self.is_isolated = is_isolated
         wanted = filter(os.path.isdir, _PRIVATE_FOLDERS) if is_isolated else [gettempdir()]
@@ -124,7 +124,7 @@ class SupervisedHost(Host):
                 self._connect(Program(("/bin/sh",), {}), SupervisedMachine, self._visible)
             ) as machine:
                 machine.start(0)
-        except _SupervisorError as error:
+        except SupervisorError as error:
             return error
         self.layout_failure = machine.layout_failure
         return None
@@ -202,7 +202,7 @@ class SupervisedMachine(Machine):
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
         super().__init__()
         self._program, self._connection, self.is_closed = program, connection, False
-        self._error: _SupervisorError | None = None
+        self._error: SupervisorError | None = None
         """The first error. The supervisor ends after it, so it is also the reason for all later ones."""
         try:
             self._folder: str = self._request("create a machine for a node", configuration)
@@ -217,7 +217,7 @@ class SupervisedMachine(Machine):
     def _decode(self, action: str, reply: bytes) -> Any:
         try:
             return _decode_reply(action, reply)
-        except _SupervisorError as error:
+        except SupervisorError as error:
             self._error = self._error or error
             raise self._error from None
 
@@ -294,7 +294,7 @@ class SupervisedMachine(Machine):
             (log if is_log else output).append(Chunk(chunk_time, reply[end - size : end]))
         # The reply is incomplete, so the supervisor ended while it was sending.
         if end != len(reply):
-            raise _SupervisorError("run a node", _SUPERVISOR_ENDED)
+            raise SupervisorError("run a node", _SUPERVISOR_ENDED)
         self.awaits_wall_clock = bool(bits & _AWAITS_WALL_CLOCK)
         if bits & _HAS_CAVEATS:
             self._fetch_caveats()
@@ -345,11 +345,11 @@ def _decode_reply(action: str, reply: bytes) -> Any:
     try:
         error, result = marshal.loads(reply)
     except EOFError:
-        raise _SupervisorError(action, _SUPERVISOR_ENDED) from None
+        raise SupervisorError(action, _SUPERVISOR_ENDED) from None
     if error:
         message, call, number = error
         failure = FailedCall(call, number) if call else None
-        raise _SupervisorError(action, explain(failure) if failure else message, failure)
+        raise SupervisorError(action, explain(failure) if failure else message, failure)
     return result
 
 

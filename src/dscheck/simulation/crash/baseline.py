@@ -1,0 +1,177 @@
+"""Runs the command and the check without a fault. A later failure means something only if both work."""
+
+from __future__ import annotations
+
+import stat
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import TypeVar
+
+from dscheck.common.account import Account, Guess
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first
+from dscheck.common.option_names import format_option
+from dscheck.simulation.crash import evidence
+from dscheck.simulation.crash.checks import Checker
+from dscheck.simulation.crash.commands import CommandResolver
+from dscheck.simulation.crash.folders import Folder
+from dscheck.simulation.crash.machine import FolderHost
+from dscheck.simulation.crash.result import list_last_lines
+from dscheck.simulation.crash.runs import Effect, Run, State
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.server import Entry
+
+_Result = TypeVar("_Result")
+
+
+class _FaultlessRunError(DscheckError):
+    """The command or the check fails without a fault."""
+
+    def __init__(self, message: str, output: str, caveats: Caveats, resolver: CommandResolver) -> None:
+        self._lines = [message, *(f"  {line}" for line in list_last_lines(output))]
+        if caveats.outside_files:
+            names = join_first(sorted(caveats.outside_files))
+            self._lines.append(f"It tried to write {names}, but files outside the folder are read-only.")
+        if caveats.denials:
+            self._lines.append(f"The simulation has denied {join_first(sorted(caveats.denials))}.")
+        self._lines += [f"{given} was read as {path}" for given, path in resolver.replaced.items()]
+        self._lines += resolver.describe_kept_names()
+        super().__init__("\n".join(self._lines))
+
+    def format_lines(self) -> list[str]:
+        return self._lines
+
+
+@dataclass
+class FirstRun:
+    """The command's run without a fault."""
+
+    program: Program
+    run: Run
+    final: State
+    account: Account
+    host_files: set[str]
+    """The files outside the folder that it has read."""
+
+    @property
+    def changed_names(self) -> set[str]:
+        """The paths of all its operations that change the folder."""
+        return {path for one in self.run.operations if one.effect is Effect.CHANGE for path in one.paths}
+
+    @property
+    def has_effect(self) -> bool:
+        return bool(self.changed_names or self.final.entries.changes)
+
+
+@dataclass
+class Baseline:
+    first: FirstRun
+    checker: Checker
+    account: Account
+
+
+def establish_baseline(host: FolderHost, command: Sequence[str], check: str) -> Baseline:
+    """Raises DscheckError if the command or the check fails."""
+    folder = host.original
+    first, command_account = _choose_reading(
+        folder,
+        set(),
+        lambda resolver: _run_command(host, command, resolver),
+        is_right=lambda first, names: first.has_effect and not first.changed_names & names,
+    )
+    checker, check_account = _choose_reading(
+        folder, first.changed_names, lambda resolver: _test_check(host, check, resolver, first.final)
+    )
+    account = evidence.account_for_folder(folder) + first.account + command_account + check_account
+    if first.has_effect:
+        account += _warn_of_weak_check(checker, folder, first.final)
+    return Baseline(first, checker, account)
+
+
+def _choose_reading(
+    folder: Folder,
+    new_names: set[str],
+    attempt: Callable[[CommandResolver], _Result],
+    is_right: Callable[[_Result, set[str]], bool] = lambda result, names: True,
+) -> tuple[_Result, Account]:
+    """Try a command line as it was typed, and if that goes wrong, with the folder's name as its path.
+
+    The name is a word in `git config`, and a path in `black src`. It has gone wrong if `attempt` raises an
+    error, or if `is_right` rejects its result, given the words in question.
+    """
+    literal = CommandResolver(folder.path, folder.names.keys() | new_names)
+    as_path = CommandResolver(folder.path, literal.names, reads_name_as_path=True)
+    try:
+        result = attempt(literal)
+        if not literal.kept_names or is_right(result, literal.kept_names):
+            return result, _account_for(literal)
+    except _FaultlessRunError as error:
+        if not literal.kept_names:
+            raise
+        try:
+            return attempt(as_path), _account_for(as_path)
+        except _FaultlessRunError:
+            raise error from None
+    return attempt(as_path), _account_for(as_path)
+
+
+def _account_for(resolver: CommandResolver) -> Account:
+    guesses = tuple(Guess(given, path) for given, path in resolver.replaced.items())
+    return Account(guesses=guesses, warnings=tuple(resolver.describe_kept_names()))
+
+
+def _run_command(host: FolderHost, command: Sequence[str], resolver: CommandResolver) -> FirstRun:
+    folder, program = host.original, resolver.resolve_words(command)
+    while True:
+        with host.start(program, folder.entries) as machine:
+            run = Run(host, machine)
+            final = run.finish()
+            uncopied = machine.list_uncopied()
+            if not uncopied:
+                account = evidence.account_for_run(run, final, folder)
+                first = FirstRun(program, run, final, account, machine.list_host_files())
+                break
+        host.copied |= uncopied
+    if final.exit_status != 0:
+        ending = _describe_end(final.exit_status)
+        message = f"the command {ending} without any fault, in a copy of {folder.path}"
+        raise _FaultlessRunError(message, run.log.decode(errors="replace"), machine.caveats, resolver)
+    return first
+
+
+def _test_check(host: FolderHost, check: str, resolver: CommandResolver, final: State) -> Checker:
+    checker, initial = Checker(host, resolver.resolve_script(check)), State(host.original.entries)
+    limits = f" (the check {evidence.HIDDEN_FROM_CHECK})"
+    messages = (
+        (final, f"after the command has run without any fault; correct the check, or the command{limits}"),
+        (initial, "on the folder before the command; an early crash leaves that state, so it must pass"),
+    )
+    for state, message in messages:
+        answer = checker.check(state)
+        if not answer.has_passed:
+            text = f"the check {_describe_end(answer.exit_status)} {message}"
+            raise _FaultlessRunError(text, answer.output, answer.caveats, resolver)
+        checker.needless_files |= answer.caveats.outside_files
+        checker.copied |= answer.copied
+    return checker
+
+
+def _describe_end(exit_status: int | None) -> str:
+    if exit_status is None:
+        return f"hangs, or needs a longer {format_option('run_timeout')},"
+    return f"exits with {exit_status}"
+
+
+def _warn_of_weak_check(checker: Checker, folder: Folder, final: State) -> Account:
+    """An empty folder is no damage if it was empty before. Its files are emptied instead."""
+    if folder.names:
+        entries, damage = Folder(folder.path, {}).entries, "in an empty folder"
+        is_damaged = len(final.entries) > 0
+    else:
+        files = {name: Entry(mode, b"") for name, (mode, _) in final.entries.items() if stat.S_ISREG(mode)}
+        entries, damage = final.entries.update(files), "if all files are empty"
+        is_damaged = entries != final.entries
+    if not is_damaged or not checker.run(final._replace(entries=entries)).has_passed:
+        return Account()
+    return Account(warnings=(f"the check passes even {damage}, so it may not notice lost data",))

@@ -1,0 +1,221 @@
+"""What a command and its check see in `dscheck crash`: large folders, the home, names, and limits."""
+
+import os
+import shutil
+import sys
+from contextlib import closing
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from dscheck import DscheckError, Verdict, crash
+from dscheck.simulation.crash import machine
+from dscheck.simulation.crash.folders import Folder
+from support.command import dscheck
+
+pytestmark = pytest.mark.slow
+OLD_OR_NEW = "grep -qx -e old -e new a"
+SAFE = "echo new > b; sync b; mv b a; sync ."
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch, needs_supervisor):
+    monkeypatch.chdir(tmp_path)
+    Path("home").mkdir()
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    Path("data/d/e").mkdir(parents=True)
+    for name in ("a", "d/x", "d/e/y"):
+        Path("data", name).write_text("old\n")
+    Path("data/link").symlink_to("d")
+    return tmp_path / "data"
+
+
+@pytest.fixture
+def overlay(folder, monkeypatch):
+    """Makes every folder count as large."""
+    monkeypatch.setattr(machine, "_SMALL_ENTRIES", 0)
+    with closing(machine.FolderHost(Folder.read(folder), 1)) as host:
+        if not host.has_overlay:
+            pytest.skip("this system mounts no overlay")
+
+
+def run(script, check=OLD_OR_NEW, *faults, folder="data", **options):
+    faults = faults or ["kill"]
+    return crash(["sh", "-ec", script], folder=folder, check=check, faults=faults, workers=1, **options)
+
+
+def python(code):
+    return f'{sys.executable} -ISc "import os; {code}"'
+
+
+def list_tree(folder):
+    return {str(path.relative_to(folder)): path.is_file() and path.read_text() for path in folder.rglob("*")}
+
+
+SCRIPTS = {
+    "replacement": ("echo new > b; mv b a", OLD_OR_NEW),
+    "truncation": ("echo new > d/x", "test -s d/x"),
+    "append": ("echo new >> d/e/y; echo saved", 'test -z "$DSCHECK_OUTPUT" || grep -q new d/e/y'),
+    "deleted folder": ("rm -r d; mkdir d; : > d/z", "test -e d/x || test -e d/z"),
+    "folder for a file": ("rm a; mkdir a; : > a/b", "test ! -d a || test -e a/b"),
+    "link for a folder": ("mkdir n; rm -r d; ln -s n d; : > n/x; : > z", "test ! -L d || test -e z"),
+    "renamed folder": (
+        python("os.rename('d', 'n'); os.mkdir('d'); os.rename('n/e', 'd/e')"),
+        "test -e d/e/y",
+    ),
+    "mode": ("chmod 700 d; chmod 755 d", 'test "$(stat -c %a d)" != 700'),
+}
+
+
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize("case", SCRIPTS)
+def test_an_overlay_gives_the_result_of_a_copy(folder, overlay, monkeypatch, case):
+    before, results = list_tree(folder), []
+    for limit in (0, 100):
+        monkeypatch.setattr(machine, "_SMALL_ENTRIES", limit)
+        result = run(*SCRIPTS[case], "kill", "power", "disk-full", into=f"kept-{limit}")
+        assert result.verdict is Verdict.VIOLATED
+        results.append((str(result).replace(f"kept-{limit}", ""), list_tree(result.into)))
+    assert results[0] == results[1]
+    assert list_tree(folder) == before
+
+
+def test_an_overlay_is_one_file_system_whose_inodes_stay(overlay):
+    same_inode = 'before=$(stat -c %d:%i d/x); echo new >> d/x; test "$before" = "$(stat -c %d:%i d/x)"'
+    one_device = "test $(find . -exec stat -c %d {} + | sort -u | wc -l) = 1"
+    distinct = 'test -z "$(find . -exec stat -c %i {} + | sort | uniq -d)"'
+    script = f"{same_inode} && {one_device} && {distinct}"
+    run(script, f"{script} && test -e a", strict=True).check()
+
+
+def test_a_recovery_can_rename_a_folder_of_an_overlay(overlay):
+    recovery = python("os.rename('d', 'n')")
+    run(
+        ": > b; rm b", f"if test -e b; then {recovery} && test -e n/e/y; fi && test -e a", strict=True
+    ).check()
+
+
+def test_the_files_that_no_program_changes_are_never_read(folder, overlay, monkeypatch):
+    with open(folder / "huge", "wb") as file:
+        file.truncate(1 << 40)
+    read, original = set(), Folder.read_entry
+    monkeypatch.setattr(Folder, "read_entry", lambda self, name: read.add(name) or original(self, name))
+    run(SAFE, f"{OLD_OR_NEW} && test -s huge", "kill", "disk-full").check()
+    assert read == {"a"}
+
+
+def test_a_large_folder_is_copied_if_there_is_no_overlay(folder, monkeypatch):
+    monkeypatch.setattr(machine, "_SMALL_ENTRIES", 0)
+    monkeypatch.setattr(Folder, "has_mount_point", lambda self: True)
+    run(SAFE).check()
+    os.truncate(folder / "d/x", 1 << 30)
+    with pytest.raises(DscheckError, match="each check needs a copy of it, because another file system"):
+        run(SAFE)
+
+
+def test_a_change_of_the_real_folder_during_the_test_is_a_doubt(folder, overlay):
+    result = run(SAFE, progress=lambda _: (folder / "d/x").write_text("other"))
+    assert result.verdict is Verdict.UNDECIDED
+    assert "another program has changed d/x" in result.sentence()
+
+
+@pytest.mark.parametrize(
+    "script", ["head -c 3G /dev/zero > b || rm b", "truncate -s 3G b", "fallocate -l 3G b || : > c"]
+)
+def test_a_command_that_writes_too_much_is_refused(folder, monkeypatch, script):
+    monkeypatch.setattr(machine, "MAX_BYTES", 1 << 16)
+    with pytest.raises(DscheckError, match="changes more than 64 KiB of files"):
+        run(script)
+
+
+def test_a_large_file_of_an_overlay_counts_when_it_is_opened_for_writing(folder, overlay, monkeypatch):
+    monkeypatch.setattr(machine, "MAX_BYTES", 1 << 16)
+    Path("data/large").write_bytes(b"." * (1 << 17))
+    with pytest.raises(DscheckError, match="counts in full"):
+        run("echo new >> large")
+
+
+def test_the_check_sees_the_private_home_as_it_was_at_the_point(folder):
+    Path("home/.toolrc").write_text("old\n")
+    Path("home/.gone").touch()
+    script = "mkdir ~/.config/tool; echo new >> ~/.toolrc; rm ~/.gone; : > b"
+    is_new = "test -d ~/.config/tool && grep -q new ~/.toolrc && test ! -e ~/.gone"
+    result = run(script, f"grep -q old a ~/.toolrc && if test -e b; then {is_new}; else test -e ~/.gone; fi")
+    assert result.verdict is Verdict.HOLDS
+    assert result.account.warnings == (
+        "the command writes ~/.toolrc in a private home, which no fault damages",
+    )
+    assert list_tree(Path("home")) == {".toolrc": "old\n", ".gone": ""}
+
+
+@pytest.mark.parametrize("place", ["", ".config", ".config/tool", "projects/one/data"])
+def test_a_folder_in_the_home_gets_the_writes_to_it(folder, place):
+    shutil.copytree(folder, Path("home", place), dirs_exist_ok=True)
+    result = run(f'echo new > "$HOME/{place}/b"; mv "$HOME/{place}/b" a', folder=Path("home", place))
+    assert result.check().to_json()["operations"][:2] == ["openat b (creates)", "write b"]
+
+
+def test_the_command_and_the_check_have_one_namespace_of_process_ids(folder):
+    identity = "$(hostname; stat -Lc %d:%i /proc/self/ns/pid; readlink /proc/self/ns/pid)"
+    is_stale = f'test "$(readlink lock)" = "{identity}" && ! kill -0 "$(readlink owner)"'
+    run(f'ln -s $$ owner; ln -s "{identity}" lock', f"test ! -L lock || {{ {is_stale}; }}").check()
+
+
+def test_the_name_of_the_folder_stays_a_program_or_a_word(folder):
+    folder.rename("sed")
+    crash(
+        ["sed", "-i", "s/old/new/", "a"], folder="sed", check="sed q a", faults=["kill"], strict=True
+    ).check()
+    result = run("echo sed > b; mv b a", "grep -qx -e old -e sed a", folder="sed").check()
+    assert result.account.guesses == ()
+    assert "if it means the folder, write ./sed" in result.account.warnings[0]
+
+
+@pytest.mark.parametrize("script", ["cd data; : > b", "cp a b; mv b data || :", "rm -f a.tmp data/d/x"])
+def test_the_name_of_the_folder_is_a_path_if_it_fails_as_a_word(folder, script):
+    result = run(script, "ls data | grep -qx a", strict=True).check()
+    assert ("data", str(folder)) in [(guess.name, guess.value) for guess in result.account.guesses]
+    assert not any("data" in operation for operation in result.to_json()["operations"])
+
+
+def interrupt_after(points):
+    def progress(counters):
+        if counters["points"] >= points:
+            raise KeyboardInterrupt
+
+    return progress
+
+
+def test_ctrl_c_keeps_a_violation(folder):
+    result = run(f"mv a b; mv b a; {SAFE}", OLD_OR_NEW, "kill", "disk-full", progress=interrupt_after(1))
+    assert result.verdict is Verdict.VIOLATED
+    assert "after a kill at operation 1" in result.sentence()
+
+
+def test_ctrl_c_is_never_a_pass(folder):
+    result = run(SAFE, progress=interrupt_after(3), allow_vacuous=True)
+    assert result.sentence() == "sh is undecided: it was interrupted"
+    assert "4 points, which would take about" in str(result)
+    assert run(SAFE, progress=interrupt_after(7)).verdict is Verdict.UNDECIDED
+    with pytest.raises(KeyboardInterrupt):
+        run(SAFE, progress=interrupt_after(1), raise_on_interrupt=True)
+
+
+def run_command(*options, script=SAFE):
+    return dscheck("crash", "--folder", "data", "--check", OLD_OR_NEW, *options, "--", "sh", "-ec", script)
+
+
+def test_a_time_limit_before_the_first_point_is_undecided(folder):
+    done = run_command("--time", "0.000001", "--allow-vacuous")
+    assert (done.exit_code, done.stdout.splitlines()[0]) == (3, "sh is undecided: the time limit was reached")
+
+
+def test_junit_has_a_case_for_each_fault(folder):
+    for _ in range(2):  # the second run replaces the report
+        done = run_command("--junit", "out.xml", script="echo new > b; mv b a")
+        assert done.exit_code == 1
+    cases = {
+        case.get("name"): case.find("failure") is not None for case in ElementTree.parse("out.xml").getroot()
+    }
+    assert cases == {"keeps its files intact": True, "kill": False, "power": True, "disk-full": False}
