@@ -107,6 +107,9 @@ class Rules:
     """A sync commits only the changes that it must cover. A power loss can undo any other change of a name or
     a mode, also a deletion."""
 
+    restarts_with_backoff: bool = _since(8)
+    """A role with `restarts` pauses longer after each failure, and the final checks allow for that."""
+
 
 @cache
 def find_rules(revision: int = REVISION) -> Rules:

@@ -12,6 +12,7 @@ This package only records; `dscheck.consistency` checks the histories. In readin
     processes       `Server`, the processes of one node; `supervisor` ends them if dscheck dies
       node_commands   the further commands that operations run on a node
       role_process    the commands of roles that end, restart or are idle
+      log_errors      finds the cause of an exit in a log
     load            the clients, as the harness controls them
       clients       their threads or processes
       routing       moves a client to the leader

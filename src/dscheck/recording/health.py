@@ -7,6 +7,7 @@ from typing import Final
 
 from dscheck.harness.roles import select_replicas
 from dscheck.histories.history import NodeFailure
+from dscheck.recording.log_errors import find_fatal_line
 from dscheck.recording.processes import Server
 from dscheck.recording.steps import list_absent_nodes, list_steps
 from dscheck.recording.systems.system import System
@@ -73,6 +74,9 @@ class NodeMonitor:
         ]
 
     def quote_log(self, node: int, redact: Callable[[str], str]) -> str:
-        """Return the end of a node's log; empty if dscheck did not start its server."""
+        """Return the end of a node's log, with its fatal error; empty if dscheck did not start its server."""
         lines = self._servers[node].read_log().strip().splitlines() if node in self._servers else []
-        return "\n".join(redact(line)[:_MAX_LINE_CHARS] for line in lines[-_LOG_LINES:])
+        shown, fatal = lines[-_LOG_LINES:], find_fatal_line(lines)
+        if fatal is not None and fatal < len(lines) - _LOG_LINES:
+            shown = [lines[fatal], "...", *shown]
+        return "\n".join(redact(line)[:_MAX_LINE_CHARS] for line in shown)

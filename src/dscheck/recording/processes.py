@@ -27,9 +27,9 @@ from typing import IO, Any, Final, Self, cast
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.common.text import remove_colours
 from dscheck.recording import supervisor
 from dscheck.recording.assertion_files import OUTPUT_VARIABLE, current_files
+from dscheck.recording.log_errors import find_error_line, quote_fatal_error
 from dscheck.recording.network.host_names import use_hosts_file, write_hosts_file
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.node_commands import CommandResult, NodeCommands, Unfinished
@@ -243,11 +243,11 @@ class Server:
             self.kill()
         name = Path(self._command[0]).name
         log = remove_exits(self.read_log()) if self._role_options.restarts else self.read_log()
-        first, quote = find_error_line(log), find_error_line(log, last=True)
         if not has_ended:
             advice = f"to wait longer, use {format_option('start_timeout', 'T')}"
-            raise NotReadyError(f"{name} {problem}", quote, advice)
-        if first != quote:  # the last error may only say that it exits
+            raise NotReadyError(f"{name} {problem}", find_error_line(log, last=True), advice)
+        first, quote = find_error_line(log), quote_fatal_error(log)
+        if first not in quote:  # the last error may only say that it exits
             quote += f" (its first error: {first})"
         raise DscheckError(f"{name} {problem}: {quote}")
 
@@ -502,15 +502,6 @@ def find_free_port() -> int:
     The port is not reserved, so start the server soon. Under `record --simulate`, it is a simulated port.
     """
     return get_runtime().find_free_port()
-
-
-def find_error_line(output: str, *, last: bool = False) -> str:
-    """Return the first (or `last`) line of an output that mentions an error, or else its last line."""
-    output = remove_colours(output)
-    without_java_frames = [line for line in output.strip().splitlines() if not line.startswith("\tat ")]
-    lines = without_java_frames or ["it printed nothing"]
-    errors = [line for line in lines if re.search("error|fatal", line, re.IGNORECASE)] or lines[-1:]
-    return errors[-1 if last else 0]
 
 
 @contextmanager

@@ -16,6 +16,21 @@ RESTART_LOOP: Final = f"""while :; do
     echo '{{"{EXIT_EVENT}": true}}' >> "${{{OUTPUT_VARIABLE}:-/dev/null}}"
     sleep 1
 done"""
+MAX_RESTART_PAUSE: Final = 8
+"""In seconds. A longer one would save few starts, but delay the recovery."""
+_STABLE_SECONDS: Final = 10
+BACKOFF_LOOP: Final = f"""pause=1; while :; do
+    began=$(date +%s)
+    "$@"
+    status=$?
+    echo "exited with status $status"
+    echo '{{"{EXIT_EVENT}": true}}' >> "${{{OUTPUT_VARIABLE}:-/dev/null}}"
+    [ $status != 0 ] && [ $(($(date +%s) - began)) -lt {_STABLE_SECONDS} ] || pause=1
+    sleep $pause
+    [ $pause -ge {MAX_RESTART_PAUSE} ] || pause=$((2 * pause))
+done"""
+"""The `RESTART_LOOP` of a simulation, in which starts are expensive. The pause doubles after each failure,
+until the command succeeds or has run for `_STABLE_SECONDS`."""
 _EXIT_LINE: Final = re.compile(r"exited with status \d+\n")
 _SECONDS_PER_EXIT: Final = 12
 """With the default time limit of 60 s, a start fails at the fifth exit."""
@@ -29,13 +44,19 @@ class RoleOptions(NamedTuple):
     ends: bool = False
     """Whether its command may exit with status 0, and then never runs again."""
     restarts: bool = False
-    """Whether its command runs in the `RESTART_LOOP`."""
+    """Whether its command runs in the `RESTART_LOOP` or the `BACKOFF_LOOP`."""
     host_names: HostNames = ()
 
 
 def count_exits(log: str) -> int:
     """Return the number of exits that the `RESTART_LOOP` has noted in a log."""
     return len(_EXIT_LINE.findall(log))
+
+
+def list_exited_logs(log: str) -> list[str]:
+    """Return the output of each process that has failed, in the log of a restarting command."""
+    parts = zip(_EXIT_LINE.split(log), _EXIT_LINE.findall(log), strict=False)
+    return [output for output, exit_line in parts if exit_line != "exited with status 0\n"]
 
 
 def remove_exits(log: str) -> str:

@@ -25,6 +25,8 @@ class Runtime:
     """False in a simulation without that rule."""
     has_project_environment = True
     """False if a simulated plan lacks that rule."""
+    restarts_with_backoff = False
+    """Whether this is a simulation with that rule."""
 
     def monotonic_ns(self) -> int:
         return time.monotonic_ns()

@@ -197,7 +197,7 @@ def test_a_wrong_class_is_refused_at_the_start(members: dict[str, Any], message:
     ("has_ended", "end"),
     [
         (False, "for a write. The client's last error: refused. From the log: error: new; to wait longer"),
-        (True, "error: new (its first error: error: old). The client's last error: refused"),
+        (True, "error: new (its last line: waiting) (its first error: error: old). The client's last"),
     ],
 )
 def test_a_failed_start_names_the_latest_errors(

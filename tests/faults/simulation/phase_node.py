@@ -128,6 +128,17 @@ def hanging(db, mail):
         time.sleep(1)
 
 
+def exiting(db, mail):
+    """It exits at an error of the mail server, and so loses its job. Each start logs a harmless error."""
+    print("error: no cache yet", flush=True)
+    while True:
+        for job in request(db, "list", "jobs"):
+            request(db, "drop", "jobs", job)
+            request(mail, "list", "mails")
+            request(db, "add", "done", job)
+        time.sleep(1)
+
+
 def backing_off(db, _mail):
     """It is correct, and triples its pause after each error."""
     pause = 1

@@ -38,6 +38,10 @@ class Office(Application):
         return request(node, line)
 
 
+class RestartingOffice(Office):
+    roles = Office.roles | {"worker": Role("see command", restarts=True)}
+
+
 class Jobs(Workload):
     def prepare(self, session):
         super().prepare(session)

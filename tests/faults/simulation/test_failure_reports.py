@@ -83,6 +83,11 @@ def test_log_excerpt_has_no_old_error_and_no_colours() -> None:
     assert quote_lines(log) == ["  log: ready", "  log: idle"] * 10
 
 
+def test_log_excerpt_has_a_fatal_error_that_a_long_shutdown_follows() -> None:
+    log = b"FATAL: no disk\n" + b"error: cannot flush\nclosing\n" * 15
+    assert quote_lines(log)[0] == "  log: FATAL: no disk"
+
+
 def test_log_excerpt_counts_equal_lines() -> None:
     assert quote_lines(b"cause\n" + b"retrying\n" * 30) == ["  log: cause", "  log: retrying (30 times)"]
 

@@ -6,16 +6,21 @@ import sqlite3
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 from subprocess import CalledProcessError
 from textwrap import dedent, indent
 
 import pytest
 
-from dscheck import DscheckError
+from dscheck import DscheckError, simulate_system
+from dscheck.common.limits import Budget, Limits
+from dscheck.harness.plan import SECOND, CallStep, Plan
 from dscheck.recording import Application, NoEffect, Role
 from dscheck.recording.processes import wait_until
 from dscheck.recording.supervisor import parent_of
+from dscheck.simulation.search.trial import open_runner
 from support.command import dscheck
 
 SIMULATED = ("--simulate", "--runs", "1", "--for", "0.3s", "--rate", "10", "--shrink", "0", "--workers", "1")
@@ -154,6 +159,28 @@ def test_simulated_command_that_keeps_exiting_fails_with_its_error(record):
         '{"api": Role("sh -c \'echo no module; exit 1\' {node.port}", serves_clients=True, restarts=True)}'
     )
     expect(record(*SIMULATED, call="pass", roles=roles), 4, "api exited 5 times", "no module")
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize(
+    ("revision", "script", "pauses"),
+    [
+        (8, "exit 1", [1, 2, 4, 8, 8]),
+        (8, "exit 0", [1, 1, 1, 1, 1]),
+        (8, "sleep 10; exit 1", [11, 11]),
+        (7, "exit 1", [1, 1, 1, 1, 1]),
+    ],
+)
+def test_simulated_command_that_keeps_failing_is_restarted_with_backoff(record, revision, script, pauses):
+    roles = f'{BOX} | {{"worker": Role(["sh", "-c", "date +%s; {script}"], restarts=True)}}'
+    Path("mine.py").write_text(SOURCE.format(roles=roles, call="        return 1", check="True", members=""))
+    setup = simulate_system("./mine.py", time=1e-9)._setup
+    with open_runner(setup) as runner:
+        runner = runner.with_settings(replace(setup.settings, revision=revision))
+        run = runner.attempt(Plan(0, (CallStep(25 * SECOND, "box", 0),)), Budget(Limits())).run
+    starts = [int(line) for line in run.logs["worker"].splitlines() if line.isdigit()]
+    assert [later - earlier for earlier, later in pairwise(starts)][: len(pauses)] == pauses
 
 
 @pytest.mark.exhaustive

@@ -106,6 +106,16 @@ def test_a_failure_in_the_first_start_is_saved_and_replayed(tmp_path):
     assert "it repeated exactly" in dscheck("replay", tmp_path / "run").output
 
 
+def test_the_report_quotes_why_a_restarting_role_has_exited():
+    options = {"faults": ["kill:mail"], "runs": 1, "shrink": 0, "fault_duration": 0.2}
+    settings = {"worker": "exiting"}
+    result = simulate_system(
+        f"{SYSTEMS}:RestartingOffice", f"{SYSTEMS}:Jobs", server_settings=settings, **options
+    )
+    _, cause, *_ = str(result).partition("worker has exited")[2].splitlines()
+    assert "log: Connection" in cause
+
+
 BUGS = [
     ("migrating", ["kill:worker"], "the schema is dirty"),
     ("requeuing", ["kill:worker"], "never done"),

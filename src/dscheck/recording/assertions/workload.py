@@ -173,6 +173,8 @@ class WorkloadAssertions:
         """The attempts that were repeated after their time limit. Each begins `longest_wait` anew."""
         self.backoff = 0.0
         """The seconds for which a retry may still be waiting after the faults."""
+        self.restart_pause = 0
+        """The seconds for which dscheck may delay the restart of a role. They extend each time limit."""
         self._stalls: dict[str, float] = {}
         """For each method that has passed after a stall, the longest."""
         self.is_closed = False
@@ -182,7 +184,10 @@ class WorkloadAssertions:
     @property
     def longest_wait(self) -> float:
         """The seconds for which `await_all` may go on; 0 if it has nothing to check."""
-        return max((limit or self._timeout for limit in self._limits.values()), default=0)
+        return max(map(self._get_limit, self._limits), default=0)
+
+    def _get_limit(self, name: str) -> float:
+        return (self._limits[name] or self._timeout) + self.restart_pause
 
     def count(self) -> AssertionCounts:
         listed = (one for one, count in self._counts.items() if count.value or one in self._code.expected)
@@ -327,13 +332,13 @@ class WorkloadAssertions:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
         if self._calls is None and self._workload._plan_rules.waits_for_backlog:
             self._calls = max(self._acts, self._progress.successes)
-        for name in sorted(self._limits, key=lambda name: self._limits[name] or self._timeout):
+        for name in sorted(self._limits, key=self._get_limit):
             self._await(name, client, start)
 
     def _await(self, name: str, client: Client, start: float) -> None:
         """Only an attempt that began after the time limit shows a violation, or passes on its error."""
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
-        limit, pause = self._limits[name] or self._timeout, _FIRST_PAUSE_SECONDS
+        limit, pause = self._get_limit(name), _FIRST_PAUSE_SECONDS
         repetition = self._repetitions.setdefault(name, Repetition(name, self._workload))
         values: list[tuple[float, list[str]]] = []
         duration = max(0, start - self._first_act_time)

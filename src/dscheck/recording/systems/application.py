@@ -13,7 +13,7 @@ from dscheck.harness.roles import require_role_name
 from dscheck.recording.network.host_names import list_host_names
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.processes import Server, split_command, wait_until
-from dscheck.recording.role_process import IDLE_COMMAND, RESTART_LOOP, RoleOptions
+from dscheck.recording.role_process import BACKOFF_LOOP, IDLE_COMMAND, RESTART_LOOP, RoleOptions
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems import load_system_class
 from dscheck.recording.systems.effects import Request
@@ -207,7 +207,8 @@ class Application(LibrarySystem):
         if is_current:
             command = self._provide_port(node, command, variables)
         if role.restarts:
-            command = ["sh", "-c", RESTART_LOOP, "sh", *command]
+            loop = BACKOFF_LOOP if get_runtime().restarts_with_backoff else RESTART_LOOP
+            command = ["sh", "-c", loop, "sh", *command]
         log, host = self.folder / f"{node.name}.log", self.network.hosts[node]
         server = Server(command, log, role.user, host, variables)
         if is_current:

@@ -19,7 +19,8 @@ from typing import Any, ClassVar, Final, Protocol
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.clients import format_error
-from dscheck.recording.processes import find_error_line, get_start_timeout, wait_until
+from dscheck.recording.log_errors import find_error_line
+from dscheck.recording.processes import get_start_timeout, wait_until
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.call_thread import CallThread
 from dscheck.recording.systems.consumer import Consumer

@@ -19,6 +19,8 @@ from dscheck.consistency.operation_formatting import format_call, format_transac
 from dscheck.consistency.verification import Verification
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
+from dscheck.recording.log_errors import quote_fatal_error
+from dscheck.recording.role_process import list_exited_logs
 from dscheck.simulation.points.coverage import describe_fault
 from dscheck.simulation.rpc import quote
 from dscheck.simulation.search.starting import quote_end, quote_log
@@ -129,10 +131,13 @@ def quote_positions(trial: Trial) -> Iterator[Block]:
 
 
 def _quote_later_errors(run: Run, faults: Sequence[Fault]) -> Iterator[Line]:
-    """Yield the last error that each node has logged since the first of these faults."""
+    """Yield why each node has exited since the first of these faults, or else its last error since then."""
     for node in run.settings.node_names:
         log = b"".join(chunk.data for chunk in run.log_chunks.get(node, ()) if chunk.time > faults[0].begin)
-        if errors := _ERROR_LINE.findall(log):
+        if lives := list_exited_logs(log.decode(errors="replace")):
+            title = f"{node} has exited {plural(len(lives), 'time')} since then, last with:"
+            yield from _format_log(title, "warning", quote_end(quote_fatal_error(lives[-1]).encode(), 1))
+        elif errors := _ERROR_LINE.findall(log):
             yield from _format_log(
                 f"the last error of {node} since then:", "warning", quote_end(errors[-1], 1)
             )

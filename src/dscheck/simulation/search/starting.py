@@ -11,6 +11,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural, shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable, remove_colours
+from dscheck.recording.log_errors import find_fatal_line
 from dscheck.simulation.trace import Message, Run
 
 _QUOTED_LINES: Final = 20
@@ -84,7 +85,7 @@ def quote_log(run: Run, node: str) -> list[str]:
 
 
 def quote_lines(log: bytes) -> list[str]:
-    """Return the end of a log. If that is a dump, the excerpt begins at the line that names its cause."""
+    """Return the end of a log. The excerpt begins earlier if the cause of a crash precedes that."""
     lines = _split_log(log)
     if (cause := _find_earlier_cause(lines)) is None:
         return quote_end(log, _QUOTED_LINES)
@@ -110,12 +111,19 @@ def _split_log(log: bytes) -> list[str]:
 
 
 def _find_earlier_cause(lines: Sequence[str]) -> int | None:
-    """If a log ends in a dump whose cause precedes the usual excerpt, return the index of that line."""
+    """If a fatal error or the cause of a dump precedes the usual excerpt, return the index of that line."""
+    index = _find_cause_of_dump(lines)
+    if index is None:
+        index = find_fatal_line(lines)
+    return index if index is not None and index < len(lines) - _QUOTED_LINES else None
+
+
+def _find_cause_of_dump(lines: Sequence[str]) -> int | None:
     if sum(bool(_DUMP_LINE.match(line)) for line in lines[-_QUOTED_LINES:]) < _QUOTED_LINES // 4:
         return None
     for index in reversed(range(len(lines))):
         if _CAUSE.search(lines[index]) and not _DUMP_LINE.match(lines[index]):
-            return index if index < len(lines) - _QUOTED_LINES else None
+            return index
     return None
 
 

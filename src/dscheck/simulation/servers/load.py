@@ -21,12 +21,15 @@ from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.histories.capture import recorder as capture
 from dscheck.histories.capture.log_file import RawEvent, format_value
 from dscheck.recording.load import SessionLoad
+from dscheck.recording.role_process import MAX_RESTART_PAUSE
+from dscheck.recording.systems.application import Application
 from dscheck.recording.systems.system import NoEffect, NotLeader, System
 from dscheck.recording.workloads.workload import Client, Workload
 from dscheck.simulation.clients import FIRST_FINAL_STEP, QueuedStep, StepQueue, generate_unique_values
 from dscheck.simulation.recorder import SimulatedRecorder
 from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.world import ServerWorld
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import locate_errors
 
 _PROBE_INTERVAL: Final = 50 * MILLISECOND
@@ -103,6 +106,7 @@ class ServerLoad(SessionLoad):
         # The number of tasks in progress, and the number of the step that left the queue last.
         self._running = self._last_number = 0
         self._has_passed_check = False
+        self.assertions.restart_pause = _find_restart_pause(system, world.settings)
         self.check_limit = to_nanoseconds(self.assertions.longest_wait)
 
     def start_step(self, step: CallStep) -> None:
@@ -238,6 +242,14 @@ class ServerLoad(SessionLoad):
 
         self._running += 1
         self._world.tasks.start(caller.name, run, switch)
+
+
+def _find_restart_pause(system: System, settings: Settings) -> int:
+    """Return the seconds for which a role may still be down after the cause of its exits has gone."""
+    system_class = system.__class__  # `system` may be a proxy
+    if not (settings.rules.restarts_with_backoff and issubclass(system_class, Application)):
+        return 0
+    return MAX_RESTART_PAUSE if any(role.restarts for role in system_class.roles.values()) else 0
 
 
 def _generate_values(step: int) -> Iterator[int]:

@@ -245,7 +245,7 @@ class _ServerExecution(Execution):
             timeout=settings.recovery_timeout,
             has_final_read=load.has_final_phase,
             retry_interval=_RETRY_INTERVAL,
-            settle=to_nanoseconds(started.settle_seconds),
+            settle=to_nanoseconds(started.settle_seconds + load.assertions.restart_pause),
             settle_advice=advise_on_settling(system.__class__),
             allows_backoff=settings.rules.allows_backoff,
         )

@@ -74,6 +74,7 @@ class SimulatedRuntime(Runtime):
         self._ports, self._tokens = count(_FIRST_PORT), count(1)
         self.inspects_rollbacks = settings.rules.inspects_rollbacks
         self.has_project_environment = settings.rules.has_project_environment
+        self.restarts_with_backoff = settings.rules.restarts_with_backoff
         self.is_set_up = False
         self.has_connected = False
         """Whether code in this process has tried to connect through one of the `network`'s hosts."""

@@ -14,9 +14,10 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.harness.plan import SECOND
 from dscheck.recording.assertion_files import OUTPUT_VARIABLE
+from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.node_commands import CommandResult, Unfinished
-from dscheck.recording.processes import Server, find_error_line, get_start_timeout, wait_until
+from dscheck.recording.processes import Server, get_start_timeout, wait_until
 from dscheck.recording.role_process import IDLE_COMMAND, RoleOptions, count_exits, limit_exits, remove_exits
 from dscheck.recording.runtime import REAL, get_runtime, sleep, use_runtime
 from dscheck.recording.systems.roles import name_system_folder
@@ -117,7 +118,7 @@ class SimulatedServer(Server):
             return False
         raise DscheckError(
             f"the command of {self._node_name} exited {limit} times before it listened: "
-            f"{find_error_line(remove_exits(log), last=True)}; "
+            f"{quote_fatal_error(remove_exits(log))}; "
             f"to allow more exits, raise {format_option('start_timeout')}"
         )
 

@@ -170,6 +170,10 @@ class _Program(Runtime):
         """Follow the rule `has_project_environment`."""
         self.has_project_environment = True
 
+    def use_restart_backoff(self) -> None:
+        """Follow the rule `restarts_with_backoff`."""
+        self.restarts_with_backoff = True
+
     def report_direct_access(self, access: str) -> None:
         self.dscheck.call_root("report_direct_access", access)
 

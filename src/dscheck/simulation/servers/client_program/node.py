@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import Trigger
-from dscheck.recording.processes import find_error_line
+from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.library_session import LibrarySession
 from dscheck.recording.systems.system import Session
@@ -179,7 +179,7 @@ class ClientNode(TcpNode):
 
     def _handle_exit(self, process: Process, time: int, status: int) -> None:
         log = self.read_log().decode(errors="replace")
-        raise DscheckError(f"the process of the system's class has ended: {find_error_line(log)}")
+        raise DscheckError(f"the process of the system's class has ended: {quote_fatal_error(log)}")
 
     def _fire_watches(self, time: int, trigger: Trigger, point: str = "") -> None:
         """Do nothing, since no fault waits for a client."""

@@ -64,6 +64,8 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
             node.peer.call_root("import_former_modules")
         if rules.has_project_environment:
             node.peer.call_root("use_project_environment")
+        if rules.restarts_with_backoff:
+            node.peer.call_root("use_restart_backoff")
         # The time that loading takes depends on how the class was named, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
