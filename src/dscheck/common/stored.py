@@ -139,6 +139,7 @@ class Format:
 
 
 CHECKPOINT: Final = Format("checkpoint", "a checkpoint", version=2)
+CRASH_CHECKPOINT: Final = Format("crash-checkpoint", "a checkpoint of a crash test")
 JOURNAL: Final = Format("journal", "a checkpoint's journal")
 COMMAND: Final = Format("command", "a checkpoint's command")
 HISTORY: Final = Format("history", "a history")

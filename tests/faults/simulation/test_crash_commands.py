@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from dscheck import DscheckError, Verdict, crash
-from dscheck.simulation.crash import machine
+from dscheck.simulation.crash import faults, machine
 from dscheck.simulation.crash.folders import Folder
 from support.command import dscheck
 
@@ -40,9 +40,10 @@ def overlay(folder, monkeypatch):
             pytest.skip("this system mounts no overlay")
 
 
-def run(script, check=OLD_OR_NEW, *faults, folder="data", **options):
-    faults = faults or ["kill"]
-    return crash(["sh", "-ec", script], folder=folder, check=check, faults=faults, workers=1, **options)
+def run(script, check=OLD_OR_NEW, *names, folder="data", **options):
+    return crash(
+        ["sh", "-ec", script], folder=folder, check=check, faults=names or ["kill"], workers=1, **options
+    )
 
 
 def python(code):
@@ -219,3 +220,46 @@ def test_junit_has_a_case_for_each_fault(folder):
         case.get("name"): case.find("failure") is not None for case in ElementTree.parse("out.xml").getroot()
     }
     assert cases == {"keeps its files intact": True, "kill": False, "power": True, "disk-full": False}
+
+
+@pytest.mark.parametrize("fault", ["kill", "power", "disk-full"])
+def test_a_checkpoint_continues_without_repeating_a_point(folder, monkeypatch, fault):
+    whole, finished, original = run(SAFE, OLD_OR_NEW, fault), [], faults._finish
+    monkeypatch.setattr(faults, "_finish", lambda index: finished.append(index) or original(index))
+    first = run(SAFE, OLD_OR_NEW, fault, checkpoint="saved", points=1)
+    assert first.verdict is Verdict.UNDECIDED
+    assert 'to continue, run it again with checkpoint="saved"' in str(first)
+    assert run(SAFE, OLD_OR_NEW, fault, checkpoint="saved").check().account == whole.account
+    assert len(set(finished)) == len(finished) == whole.account.exercised[0].count
+
+
+def test_a_checkpoint_hides_no_violation_and_no_doubt(folder):
+    script = "echo new > b; mv b a"
+    for points in range(1, 5):  # each interrupt may fall between two states of a point
+        run(script, OLD_OR_NEW, "power", checkpoint="saved", progress=interrupt_after(points))
+    for _ in range(2):
+        assert run(script, OLD_OR_NEW, "power", checkpoint="saved").verdict is Verdict.VIOLATED
+    for _ in range(2):
+        result = run("echo new > b || echo full > ../log", OLD_OR_NEW, "disk-full", checkpoint="other")
+        assert "files outside the folder are read-only" in result.sentence()
+
+
+@pytest.mark.parametrize(
+    ("file", "part"), [("data/d/x", "the folder"), ("check.py", "a file that"), ("rules.py", "a file that")]
+)
+def test_a_checkpoint_of_another_subject_is_refused(folder, file, part):
+    Path("check.py").write_text("import rules\n")
+    Path("rules.py").write_text("open('a')\n")
+    check = f"{sys.executable} -S check.py"
+    run(SAFE, check, checkpoint="saved", points=1)
+    with open(file, "a") as changed:
+        changed.write("\n")
+    with pytest.raises(DscheckError, match=f"{part}.* has changed since the checkpoint saved"):
+        run(SAFE, check, checkpoint="saved")
+
+
+def test_resume_continues_a_crash_test(folder):
+    assert run_command("--fault", "kill", "--points", "4", "--checkpoint", "saved").exit_code == 3
+    assert dscheck("resume", "saved").exit_code == 0
+    assert "inside the tested folder" in run_command("--checkpoint", "data/saved").output
+    assert not (folder / "saved").exists()

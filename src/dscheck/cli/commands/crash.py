@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import click
 
+from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import derive_option, request_options
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import show
@@ -18,6 +19,7 @@ from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import Option, OptionError
 from dscheck.simulation.crash.crash import crash as test_crashes
+from dscheck.simulation.crash.crash import require_outside
 from dscheck.simulation.crash.request import CrashRequest
 
 _outputs: Final = Outputs(Output(shared_options.JSON, JSON), Output(shared_options.JUNIT, "to_junit"))
@@ -66,8 +68,14 @@ def crash(
             "dscheck crash --folder data --check ./check.sh -- ./save"
         )
     files = _outputs.pop_files(options, inputs=map(Path, filter(os.path.isfile, command)))
+    checkpoint = options["checkpoint"]
+    require_outside(checkpoint, folder)
     try:
-        with progress_line(progress, _format_progress) as on_progress:
+        with (
+            offer_new_search(ctx, checkpoint),
+            store_command(ctx, checkpoint),
+            progress_line(progress, _format_progress) as on_progress,
+        ):
             result = test_crashes(command, folder=folder, check=check, progress=on_progress, **options)
     except OptionError as error:
         raise click.UsageError(str(error)) from None

@@ -14,6 +14,7 @@ Both run on supervised machines, each of which has a copy of the folder at the p
     selection       chooses the points, if there are too many
     faults          the states of the folder that each fault can leave; `power_losses` has those of one
     checks          runs the check on a state
+    checkpoints     saves the points that have passed, for a later call
     diagnosis       names the missing sync, or the missing atomicity
     evidence        the account of what the runs did not cover
     result          the report

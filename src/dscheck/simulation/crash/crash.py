@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from dscheck.common.platforms import require_posix
 from dscheck.common.resources import default_workers
 from dscheck.simulation.crash import evidence
 from dscheck.simulation.crash.baseline import Baseline, establish_baseline
+from dscheck.simulation.crash.checkpoints import Checkpoint, describe_subject
 from dscheck.simulation.crash.faults import FaultTest, FaultTester
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.crash.machine import FolderHost
@@ -37,6 +38,7 @@ def crash(
     run_timeout: float = CrashRequest.run_timeout,
     seconds: float | None = None,
     workers: int | None = None,
+    checkpoint: str | os.PathLike[str] | None = None,
     into: str | os.PathLike[str] | None = None,
     progress: Callable[[Mapping[str, float]], None] | None = None,
     raise_on_interrupt: bool = False,
@@ -56,6 +58,7 @@ def crash(
         run_timeout: the simulated seconds for one run of the command, or of the check.
         seconds: the limit on real time. A test that it cuts short is undecided, unless it has a violation.
         workers: the number of parallel checks; by default one for each core.
+        checkpoint: a folder that saves the points that pass. A call with the same one tries only the others.
         into: a new folder, in which the damaged folders are kept.
         progress: called with the counters "points" and "seconds".
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning.
@@ -72,8 +75,10 @@ def crash(
     require_posix("a crash test")
     budget = Budget(Limits(seconds=request.seconds))
     original = Folder.read(Path(folder))
-    if into is not None:
-        _check_into(Path(into), original)
+    if into is not None and os.path.lexists(into):
+        raise DscheckError(f"{into} already exists: name a new folder")
+    for output in (into, checkpoint):
+        require_outside(output, folder)
     try:
         host = FolderHost(original, request.run_timeout, budget)
     except UnsupportedError as error:
@@ -93,11 +98,9 @@ def crash(
     return result if into is None else result.save(Path(into))
 
 
-def _check_into(into: Path, original: Folder) -> None:
-    if os.path.lexists(into):
-        raise DscheckError(f"{into} already exists: name a new folder")
-    if into.resolve().is_relative_to(original.path):
-        raise DscheckError(f"{into} is inside the tested folder, which is never changed: name another")
+def require_outside(output: str | os.PathLike[str] | None, folder: str | os.PathLike[str]) -> None:
+    if output is not None and Path(output).resolve().is_relative_to(Path(folder).resolve()):
+        raise DscheckError(f"{output} is inside the tested folder, which is never changed: name another")
 
 
 @dataclass
@@ -112,6 +115,7 @@ class _Session:
     progress: Progress | None
     baseline: Baseline | None = None
     tests: Sequence[FaultTest] = ()
+    checkpoint: Checkpoint | None = None
 
     def run(self) -> None:
         self.baseline = baseline = establish_baseline(self.host, self.command, self.check)
@@ -123,10 +127,17 @@ class _Session:
         )
         faults = self.request.list_faults()
         self.tests = [FaultTest(fault, len(tester.list_candidates(fault))) for fault in faults]
-        for test in self.tests:
-            tester.test(test)
+        if self.request.checkpoint is not None:
+            self.checkpoint = Checkpoint(
+                Path(self.request.checkpoint), describe_subject(baseline, self.check)
+            )
+        with self.checkpoint.keep(self.tests) if self.checkpoint else nullcontext():
+            for test in self.tests:
+                tester.test(test)
 
     def _report(self) -> None:
+        if self.checkpoint:
+            self.checkpoint.save_if_due(self.tests)
         if self.progress:
             points = sum(len(test.tried) for test in self.tests)
             self.progress({"points": points, "seconds": self.budget.elapsed()})
@@ -144,6 +155,7 @@ class _Session:
             self.tests,
             seconds=self.budget.elapsed(),
             stop=stop,
+            checkpoint=None if self.request.checkpoint is None else Path(self.request.checkpoint),
         )
 
     def _build_account(self, baseline: Baseline, stop: str) -> Account:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from os import PathLike
 from typing import Annotated, Final
 
 from dscheck.common.account import check_strictness
@@ -23,6 +24,7 @@ _POINTS: Final = Option(
     "Limits", "integer", "Most points for each fault. If the command has more, a pass is undecided."
 )
 _TIMEOUT: Final = Option("Limits", "duration", "Simulated time for one run of the command, or of the check.")
+_CHECKPOINT: Final = Option("Limits", "folder", "Save the points that pass in DIR, for `dscheck resume DIR`.")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,6 +38,7 @@ class CrashRequest:
     run_timeout: Annotated[float, _TIMEOUT] = 300
     seconds: Annotated[float | None, TIME] = None
     workers: Annotated[int | None, WORKERS] = None
+    checkpoint: Annotated[str | PathLike[str] | None, _CHECKPOINT] = None
 
     def __post_init__(self) -> None:
         require_positive(self, "points", "run_timeout", "seconds", "workers")

@@ -14,6 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.files import create_folder
 from dscheck.common.formatting import format_duration, join_first, join_with_or, plural, shorten
 from dscheck.common.notices import Notice, describe_notices
+from dscheck.common.option_names import format_option
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.html import render_page
 from dscheck.common.report.tree import Block, Check, Fact, Facts, Preformatted, Report
@@ -52,6 +53,8 @@ class CrashTest(Outcome):
     """The real time that it took."""
     stop: str = ""
     """Why it ended before its last point, such as "it was interrupted"; otherwise empty."""
+    checkpoint: Path | None = None
+    """Where the points that have passed are saved."""
 
     @property
     def verdict(self) -> Verdict:
@@ -121,10 +124,14 @@ class CrashTest(Outcome):
 
     def _describe_rest(self) -> Iterator[Fact]:
         count, seconds = self._count_untried(), self._estimate_rest()
-        if count and seconds is not None:
-            yield Fact(
-                "untried", f"{plural(count, 'point')}, which would take about {format_duration(seconds)}"
-            )
+        if not count or seconds is None:
+            return
+        yield Fact("untried", f"{plural(count, 'point')}, which would take about {format_duration(seconds)}")
+        option = format_option("checkpoint", str(self.checkpoint or "DIR"))
+        if self.checkpoint:
+            yield Fact("", f"to continue, run it again with {option}", "note")
+        else:
+            yield Fact("", f"with {option}, a later run continues where this one ends", "note")
 
     def _describe_failure(self, test: FaultTest, trial: Trial) -> Iterator[Fact]:
         yield Fact("damage", join_first(describe_damage(trial, self._folder)) or "the folder is unchanged")

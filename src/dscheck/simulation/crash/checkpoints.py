@@ -1,0 +1,137 @@
+"""Saves the points that have passed, so that a later call tries only the others.
+
+A point is an index into the run without a fault, which each call makes anew. So the saved points count only
+while that run and the check are the same. `describe_subject` lists what decides that.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import asdict
+from hashlib import sha256
+from pathlib import Path
+from time import monotonic
+from typing import Any, Final
+
+from dscheck.common.checkpoints import (
+    OutdatedCheckpointError,
+    acquire_lock,
+    read_checkpoint_file,
+    wrap_write_errors,
+)
+from dscheck.common.files import atomic_write
+from dscheck.common.stored import CRASH_CHECKPOINT
+from dscheck.common.version import version
+from dscheck.simulation.crash.baseline import Baseline
+from dscheck.simulation.crash.faults import FaultTest
+from dscheck.simulation.machines.machine import Caveats
+
+_INTERVAL_SECONDS: Final = 10
+_CAVEATS: Final = ("system_calls", "syncs", "outside_files", "denials", "withheld")
+"""The sets of `Caveats` that the account of a crash test uses."""
+_FAULT_SHAPE: Final = {
+    "tried": [int],
+    "states": [str],
+    "seconds": float,
+    "sampled_points": [int],
+    "has_diverged": bool,
+    "caveats": {**{name: [str] for name in _CAVEATS}, "spared_files": {"*": str}},
+}
+_SHAPE: Final = {"subject": {"*": str}, "faults": {"*": _FAULT_SHAPE}}
+
+
+class Checkpoint:
+    """`subject` is the result of `describe_subject`."""
+
+    def __init__(self, folder: Path, subject: Mapping[str, str]) -> None:
+        self._folder, self._file, self._subject = folder, folder / "search.json", subject
+        self._faults: dict[str, Any] = {}
+        self._saved_at = monotonic()
+
+    @contextmanager
+    def keep(self, tests: Sequence[FaultTest]) -> Iterator[None]:
+        """Add the saved points to the tests, and save them again after the block, however that ends."""
+        with wrap_write_errors(self._folder):
+            self._folder.mkdir(parents=True, exist_ok=True)
+            lock = acquire_lock(self._folder / "lock")
+        with lock:
+            self._load(tests)
+            try:
+                yield
+            finally:
+                self._save(tests)
+
+    def save_if_due(self, tests: Sequence[FaultTest]) -> None:
+        if monotonic() - self._saved_at >= _INTERVAL_SECONDS:
+            self._save(tests)
+
+    def _load(self, tests: Sequence[FaultTest]) -> None:
+        stored = read_checkpoint_file(self._file, CRASH_CHECKPOINT, _SHAPE)
+        if stored is None:
+            return
+        for part, digest in self._subject.items():
+            if stored["subject"].get(part) != digest:
+                raise OutdatedCheckpointError(
+                    f"{part} has changed since the checkpoint {self._folder} was saved; start a new test"
+                )
+        self._faults = stored["faults"]
+        for test in tests:
+            if test.fault in self._faults:
+                _restore(test, self._faults[test.fault])
+
+    def _save(self, tests: Sequence[FaultTest]) -> None:
+        """A fault with a failure keeps its earlier points, so that the next call finds that failure again."""
+        self._faults |= {test.fault: _to_json(test) for test in tests if not test.failure}
+        data = {"schema": CRASH_CHECKPOINT.schema, "subject": self._subject, "faults": self._faults}
+        with wrap_write_errors(self._folder), atomic_write(self._file) as temporary:
+            temporary.write_text(json.dumps(data), "utf-8")
+        self._saved_at = monotonic()
+
+
+def _to_json(test: FaultTest) -> dict[str, Any]:
+    caveats = asdict(test.caveats)
+    return {
+        "tried": sorted(test.tried),
+        "states": sorted(test.states),
+        "seconds": float(test.seconds),
+        "sampled_points": sorted(test.sampled_points),
+        "has_diverged": test.has_diverged,
+        "caveats": {name: sorted(caveats[name]) for name in _CAVEATS}
+        | {"spared_files": caveats["spared_files"]},
+    }
+
+
+def _restore(test: FaultTest, data: Mapping[str, Any]) -> None:
+    test.tried, test.states, test.seconds = set(data["tried"]), set(data["states"]), data["seconds"]
+    test.sampled_points, test.has_diverged = set(data["sampled_points"]), data["has_diverged"]
+    sets: dict[str, Any] = {name: set(data["caveats"][name]) for name in _CAVEATS}
+    test.caveats = Caveats(**sets, spared_files=data["caveats"]["spared_files"])
+
+
+def describe_subject(baseline: Baseline, check: str) -> dict[str, str]:
+    """Return a digest of each thing on which the saved points depend, by its name in a message."""
+    first, checker = baseline.first, baseline.checker
+    parts = {
+        "the version of dscheck": version(),
+        "the command": first.program.command,
+        "the check": check,
+        "the folder": first.final.entries.original.compute_fingerprint(),
+        "a file that the command or the check reads": _list_statuses(first.host_files | checker.host_files),
+        "what the command does": (first.run.operations, first.run.points, checker.identify(first.final)),
+    }
+    return {name: sha256(ascii(part).encode()).hexdigest() for name, part in parts.items()}
+
+
+def _list_statuses(files: Iterable[str]) -> list[tuple[str, int, int]]:
+    """A script's imports are not among the files, since it gets their bytecode from the supervisor."""
+    paths = set(map(Path, files))
+    paths.update(*[path.parent.glob("*.py") for path in paths if path.suffix == ".py"])
+    statuses = []
+    for path in sorted(paths):
+        with suppress(OSError):
+            status = os.stat(path)
+            statuses.append((str(path), status.st_size, status.st_mtime_ns))
+    return statuses
