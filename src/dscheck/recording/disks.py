@@ -35,8 +35,9 @@ _CLONE_FS: Final = 0x00000200
 A thread shares those with the threads that it starts, and `setns` refuses to change the mount namespace while
 they are shared.
 """
-_EXT4_IOC_SHUTDOWN: Final = 0x8004587D
-_EXT4_GOING_FLAGS_NOLOGFLUSH: Final = 2
+_FS_IOC_SHUTDOWN: Final = 0x8004587D
+"""ext4 and XFS share this ioctl."""
+_NOLOGFLUSH: Final = 2
 """Shut down without writing anything more, not even the journal."""
 _IMAGE_BYTES: Final = 4 << 30
 """The image is a sparse file, so only the used part takes up space."""
@@ -87,6 +88,29 @@ def require_strace() -> None:
             ) from error
 
 
+def shut_down_image(image: Path, folder: Path) -> None:
+    """Stop the file system that is mounted from an image, and discard all that it has not written.
+
+    Raises DscheckError if the folder is on any other. After a failed mount, that would be the host's.
+    """
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        if not _is_on_image(descriptor, image):
+            raise DscheckError(f"cannot cut the power of {folder}: the image {image} is not mounted there")
+        fcntl.ioctl(descriptor, _FS_IOC_SHUTDOWN, struct.pack("I", _NOLOGFLUSH))
+    finally:
+        os.close(descriptor)
+
+
+def _is_on_image(descriptor: int, image: Path) -> bool:
+    device = os.fstat(descriptor).st_dev
+    attribute = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/loop/backing_file")
+    try:
+        return image.samefile(os.fsdecode(attribute.read_bytes().removesuffix(b"\n")))
+    except OSError:  # it is no loop device, or its file has been deleted
+        return False
+
+
 class Disk:
     """A file system for all of a system's data. Only synced writes are certain to survive a power loss."""
 
@@ -108,11 +132,7 @@ class Disk:
 
     def lose_power(self) -> None:
         """Discard unsynced writes and remount. The servers must already be dead."""
-        disk = os.open(self.folder, os.O_RDONLY)
-        try:
-            fcntl.ioctl(disk, _EXT4_IOC_SHUTDOWN, struct.pack("I", _EXT4_GOING_FLAGS_NOLOGFLUSH))
-        finally:
-            os.close(disk)
+        shut_down_image(self._image, self.folder)
         self.close()
         self._mount()
 

@@ -13,6 +13,7 @@ import pytest
 
 from dscheck import Verdict, read, verify
 from dscheck.common.errors import DscheckError
+from dscheck.recording import disks
 from dscheck.recording.disks import delay_syncs, private_disk, require_strace
 from dscheck.recording.faults import build_shape, create_network
 from dscheck.recording.network import namespaces
@@ -286,6 +287,24 @@ def test_replica_lags_unless_commit_waits_for_it(name: str) -> None:
             with session.reading():
                 assert session.read(0) == 0
             network.shape(cut=[(0, 1)])
+
+
+@pytest.mark.server
+@pytest.mark.usefixtures("has_disks")
+def test_only_a_disks_own_image_is_shut_down(tmp_path_factory, monkeypatch) -> None:
+    requests = []  # no real ioctl is made, so a wrong check harms nothing
+    monkeypatch.setattr(disks, "fcntl", SimpleNamespace(ioctl=lambda *request: requests.append(request)))
+    folder = tmp_path_factory.mktemp("disk")
+    with private_disk(folder) as disk:
+        disk.lose_power()
+        assert len(requests) == 1
+        (folder / "other").touch()
+        with pytest.raises(DscheckError, match="other is not mounted there"):
+            disks.shut_down_image(folder / "other", disk.folder)
+        disk.close()
+        with pytest.raises(DscheckError, match="disk is not mounted there"):
+            disk.lose_power()
+    assert len(requests) == 1
 
 
 @pytest.mark.server
