@@ -62,13 +62,6 @@ def test_a_change_of_the_mode_is_a_point(folder):
 
 
 @slow
-def test_a_write_to_a_file_with_hard_links_is_undecided(folder):
-    os.link("data/a", "data/link")
-    assert run("echo new > a", "grep -qx -e old -e new link", "kill").verdict is Verdict.UNDECIDED
-    run(SAFE, OLD_OR_NEW, "kill").check()
-
-
-@slow
 @pytest.mark.parametrize(("between", "verdict"), [("pass", Verdict.VIOLATED), ("os.fsync(f)", Verdict.HOLDS)])
 def test_a_commit_mark_can_overtake_the_data_before_it(folder, between, verdict):
     Path("data/a").write_text("." * 8192)

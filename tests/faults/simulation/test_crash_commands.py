@@ -90,6 +90,15 @@ def test_an_overlay_is_one_file_system_whose_inodes_stay(overlay):
     run(script, f"{script} && test -e a", strict=True).check()
 
 
+@pytest.mark.parametrize("limit", [0, 100])
+def test_the_hard_links_of_the_folder_stay(folder, monkeypatch, limit):
+    monkeypatch.setattr(machine, "_SMALL_ENTRIES", limit)
+    os.link("data/a", "data/d/other")
+    assert run("echo new > a", "test -s d/other").verdict is Verdict.VIOLATED
+    run("echo new >> a", "cmp a d/other", "kill", "power", strict=True).check()
+    run(f"test a -ef d/other; {SAFE}", "grep -qx old d/other", strict=True).check()
+
+
 def test_a_recovery_can_rename_a_folder_of_an_overlay(overlay):
     recovery = python("os.rename('d', 'n')")
     run(
@@ -150,6 +159,14 @@ def test_the_check_sees_the_private_home_as_it_was_at_the_point(folder):
     assert list_tree(Path("home")) == {".toolrc": "old\n", ".gone": ""}
 
 
+def test_the_settings_in_the_home_can_be_replaced(folder, monkeypatch):
+    Path("home/.toolrc").write_text("old\n")
+    monkeypatch.setenv("XDG_CONFIG_HOME", os.path.abspath("home/settings"))
+    script = 'sed -i --follow-symlinks s/old/new/ ~/.toolrc; mkdir "$XDG_CONFIG_HOME"; : > b'
+    run(script, "test -e a && { test ! -e b || { grep -q new ~/.toolrc && test -d ~/settings; }; }").check()
+    assert list_tree(Path("home")) == {".toolrc": "old\n"}
+
+
 @pytest.mark.parametrize("place", ["", ".config", ".config/tool", "projects/one/data"])
 def test_a_folder_in_the_home_gets_the_writes_to_it(folder, place):
     shutil.copytree(folder, Path("home", place), dirs_exist_ok=True)
@@ -197,6 +214,7 @@ def test_ctrl_c_keeps_a_violation(folder):
 def test_ctrl_c_is_never_a_pass(folder):
     result = run(SAFE, progress=interrupt_after(3), allow_vacuous=True)
     assert result.sentence() == "sh is undecided: it was interrupted"
+    assert "allow_vacuous" not in str(run(SAFE, progress=interrupt_after(3)))
     assert "4 points, which would take about" in str(result)
     assert run(SAFE, progress=interrupt_after(7)).verdict is Verdict.UNDECIDED
     with pytest.raises(KeyboardInterrupt):

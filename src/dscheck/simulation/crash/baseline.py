@@ -129,7 +129,7 @@ def _run_command(host: FolderHost, command: Sequence[str], resolver: CommandReso
             final = run.finish()
             uncopied = machine.list_uncopied()
             if not uncopied:
-                account = evidence.account_for_run(run, final, folder)
+                account = evidence.account_for_run(run, final)
                 first = FirstRun(program, run, final, account, machine.list_host_files())
                 break
         host.copied |= uncopied

@@ -14,10 +14,9 @@ from dscheck.simulation.crash.commands import CACHE_FOLDER
 from dscheck.simulation.crash.faults import FaultTest
 from dscheck.simulation.crash.folders import Folder, is_within
 from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER
-from dscheck.simulation.crash.runs import DELETIONS, LINKS, RENAMES, Effect, Run, State
+from dscheck.simulation.crash.runs import Run, State
 from dscheck.simulation.machines.machine import Caveats
 
-_NAME_CHANGES: Final = (*RENAMES, *DELETIONS, *LINKS)
 _CLONE: Final = "ioctl 0x40049409"
 """`FICLONE`, which `cp` tries first. It fails on a machine's disk, as on ext4."""
 HIDDEN_FROM_CHECK: Final = "sees no owners, hard links, extended attributes or times that the command sets"
@@ -35,12 +34,10 @@ def account_for_folder(folder: Folder) -> Account:
         warnings.append(
             f"the copies of the folder lack {_join(folder.special_files)}, which are no regular files"
         )
-    if folder.linked_files:
-        warnings.append(f"the hard links {_join(folder.linked_files)} are separate files in the copies")
     return Account(warnings=tuple(warnings))
 
 
-def account_for_run(run: Run, final: State, folder: Folder) -> Account:
+def account_for_run(run: Run, final: State) -> Account:
     """Return what the run without a fault has shown. Its machine must still be open."""
     warnings, left_out = [], []
     if files := [f"~/{name}" for name, entry in final.home.items() if entry and stat.S_ISREG(entry.mode)]:
@@ -54,12 +51,6 @@ def account_for_run(run: Run, final: State, folder: Folder) -> Account:
         left_out.append(Omission(what, len(lasting), reason, may_hide_violation=True))
     elif mapped:
         warnings.append(f"there is no point between the stores to the shared mapping of {_join(mapped)}")
-    in_place = (
-        one for one in run.operations if one.effect is Effect.CHANGE and one.call not in _NAME_CHANGES
-    )
-    if linked := {path for one in in_place for path in one.paths}.intersection(folder.linked_files):
-        what, reason = f"the other names of {_join(linked)}", "in the copies, a change reaches only one"
-        left_out.append(Omission(what, len(linked), reason, may_hide_violation=True))
     if run.machine.has_threads():
         what, reason = "the command's background processes", "they are killed when it exits"
         left_out.append(Omission(what, 1, reason, "let it wait for them", may_hide_violation=True))

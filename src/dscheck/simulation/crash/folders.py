@@ -10,7 +10,7 @@ import re
 import shutil
 import stat
 from bisect import bisect_left
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from hashlib import sha256
@@ -57,15 +57,14 @@ class Folder:
         return Content(self)
 
     @cached_property
-    def linked_files(self) -> list[str]:
-        """The files that have another name in the folder. In a copy, each name is a file of its own."""
-        inodes = {
-            name: (one.st_dev, one.st_ino)
-            for name, one in self.names.items()
-            if one.st_nlink > 1 and not stat.S_ISDIR(one.st_mode)
-        }
-        counts = Counter(inodes.values())
-        return sorted(name for name, inode in inodes.items() if counts[inode] > 1)
+    def hard_links(self) -> dict[str, list[str]]:
+        """For each name of a file that has several in the folder, all of those."""
+        inodes = defaultdict[tuple[int, int], list[str]](list)
+        for name, status in self.names.items():
+            if status.st_nlink > 1 and not stat.S_ISDIR(status.st_mode):
+                inodes[status.st_dev, status.st_ino].append(name)
+        groups = (sorted(names) for names in inodes.values() if len(names) > 1)
+        return {name: group for group in groups for name in group}
 
     @cached_property
     def size(self) -> int:

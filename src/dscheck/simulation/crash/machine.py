@@ -41,6 +41,7 @@ MAX_BYTES: Final = 256 << 20
 _SMALL_ENTRIES: Final = 50
 _SMALL_BYTES: Final = 1 << 20
 """Up to these sizes, a copy costs about as little as an overlay."""
+_XDG_VARIABLES: Final = ("XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME")
 _BLOCK: Final = 4096
 _MAX_TURN: Final = SECOND
 _OUT_OF_SPACE: Final = FailedCall("write", errno.ENOSPC)
@@ -68,18 +69,20 @@ class FolderMachine(ServerMachine):
         """Mount the working directory. The entries that equal those of the real folder keep their times."""
         folder, self._content, self._copied, self._own_names = content.original, content, copied, set()
         if copied is None:
-            removed, names, lower_file = [], list(content), None
+            removed, names, lower_file = [], set(content), None
         else:
-            removed = [*copied, *folder.special_files]
-            names = [*content.changes, *(name for top in copied for name in content.list_within(top))]
+            names = {name for top in copied for name in content.list_within(top)}
+            names.update(*[folder.hard_links.get(name, ()) for name in names])
+            removed = [*copied, *names, *folder.special_files]
+            names.update(content.changes)
             lower_file = next(name for name, one in folder.names.items() if not stat.S_ISDIR(one.st_mode))
-        changes = {name: content.get(name) for name in names}
-        self._loaded_names = set(changes)
+        self._loaded_names, links = names, _find_links(content, names)
+        changes = {name: content.get(name) for name in names if name not in links}
         capacity = MAX_BYTES + sum(len(entry.content) + _BLOCK for entry in changes.values() if entry)
         action = f"mount a copy of {folder.path}"
         self._request(action, ("mount_folder", (str(folder.path), capacity, lower_file)))
         times = _list_times(content, [*removed, *names])
-        self._request(action, ("fill_folder", (removed, _to_plain(changes), times)))
+        self._request(action, ("fill_folder", (removed, _to_plain(changes), links, times)))
 
     def load_home(self, changes: Changes) -> None:
         """Create the private home, unless the user's is in the tested folder. Call it after `load`."""
@@ -88,6 +91,14 @@ class FolderMachine(ServerMachine):
             self.rules = replace(self.rules, has_own_home=False)
         else:
             self._home = self._request("create a home folder", ("fill_home", (real_home, _to_plain(changes))))
+
+    def redirect_to_home(self, environment: Mapping[str, str]) -> dict[str, str]:
+        """Return the variables, with those for settings and data pointing into the private home."""
+        result, real_home = dict(environment), os.path.expanduser("~")
+        for name in result.keys() & _XDG_VARIABLES:
+            if self._home and Path(result[name]).is_relative_to(real_home):
+                result[name] = str(self._home / Path(result[name]).relative_to(real_home))
+        return result
 
     def watch(self) -> None:
         """End a turn after each output. Call it after `start`."""
@@ -160,6 +171,16 @@ class FolderMachine(ServerMachine):
             if error.failure == _OUT_OF_SPACE:
                 raise TooLargeError from None
             raise
+
+
+def _find_links(content: Content, names: Set[str]) -> dict[str, str]:
+    """Return the first name of its file for each further one. A changed entry is a file of its own."""
+    hard_links, links, first_names = content.original.hard_links, {}, dict[str, str]()
+    for name in sorted(name for name in names - content.changes.keys() if name in hard_links):
+        first = first_names.setdefault(hard_links[name][0], name)
+        if first != name:
+            links[name] = first
+    return links
 
 
 def _list_times(content: Content, touched: Collection[str]) -> dict[str, int]:
@@ -264,9 +285,8 @@ class FolderHost(ServerHost):
                 machine.write_files({f"../{name}": entry for name, entry in outside.items()}, None)
             machine.load(content, copied if self.has_overlay and content.original is self.original else None)
             machine.load_home(home)
-            machine.add_program(
-                replace(program, environment={**program.environment, **(variables or {})}), None
-            )
+            environment = machine.redirect_to_home({**program.environment, **(variables or {})})
+            machine.add_program(replace(program, environment=environment), None)
             machine.start(seed)
             yield machine
 

@@ -122,6 +122,11 @@ class CrashTest(Outcome):
         blocks: list[Block] = [Preformatted(list(_format_operations(test, trial))), Facts(facts)]
         return Report(self.sentence(), self.verdict, blocks)
 
+    def _describe_notices(self) -> list[Fact]:
+        if self.stop or self._count_untried():  # no option accepts an incomplete test, so there is no advice
+            return describe_notices(self.list_notices(), headline=self.sentence())
+        return super()._describe_notices()
+
     def _describe_rest(self) -> Iterator[Fact]:
         count, seconds = self._count_untried(), self._estimate_rest()
         if not count or seconds is None:

@@ -62,6 +62,7 @@ _HOST_HOME: Final = "dscheck-host-home"
 _XDG_FOLDERS: Final = (".cache", ".config", ".local", ".local/share", ".local/state")
 _OPAQUE: Final = "user.overlay.opaque"
 """This attribute marks a folder of an overlay's upper layer that hides the lower one of its name."""
+_MAX_SETTINGS_BYTES: Final = 1 << 16
 _PACKET_BYTES: Final = 1 << 14
 START_SECONDS: Final = 1_893_456_000
 """The wall clock at the start of a run, 2030-01-01. It equals the engine's `EPOCH`."""
@@ -206,16 +207,30 @@ class CrashFolders:
         os.chdir(path)
         self._supervisor.add_folder(path, overlay)
 
-    def fill_folder(self, removed: Collection[str], changes: EntryChanges, times: Mapping[str, int]) -> None:
-        """Remove some entries, then make the changes, and then set modification times, in nanoseconds."""
+    def fill_folder(
+        self,
+        removed: Collection[str],
+        changes: EntryChanges,
+        links: Mapping[str, str],
+        times: Mapping[str, int],
+    ) -> None:
+        """Remove some entries, make the changes, add hard links, and set modification times, in that order.
+
+        `links` has the existing name for each new one. The times are in nanoseconds.
+        """
         _write_changes(".", dict.fromkeys(removed))
         _write_changes(".", changes)
+        for name, existing in links.items():
+            os.link(existing, name, follow_symlinks=False)
         for name, time in times.items():
             os.utime(name, ns=(time, time), follow_symlinks=False)
 
     def fill_home(self, real_home: str, changes: EntryChanges) -> str:
         """Create the home folder, and return its path."""
         home = create_home(self._homes, real_home, shared=os.getcwd())
+        for name in os.listdir(home):
+            if name.startswith(".") and not _leads_into(f"{home}/{name}", os.getcwd()):
+                _copy_settings(f"{home}/{name}")
         self._home.refresh()
         _write_changes(home, changes)
         return home
@@ -238,6 +253,19 @@ class CrashFolders:
     def read_home(self) -> FolderChanges:
         """Return how the home folder differs from a new one."""
         return copy(self._home).take_changes((), self._capacity)
+
+
+def _copy_settings(link: str) -> None:
+    """Replace a link to a small file by a copy. Some programs, such as git, would write beside its target."""
+    with suppress(OSError):
+        status, target = os.stat(link), os.readlink(link)
+        if (
+            stat.S_ISREG(status.st_mode)
+            and status.st_size <= _MAX_SETTINGS_BYTES
+            and os.access(link, os.R_OK)
+        ):
+            os.unlink(link)
+            shutil.copy2(target, link)
 
 
 def _write_changes(root: str, changes: EntryChanges) -> None:
