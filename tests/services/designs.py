@@ -292,4 +292,5 @@ if __name__ == "__main__":
     compared = [pair for pair in counts if pair]
     reduced = sum(full > merged for full, merged in compared)
     print(f"{len(compared)} agree, of which {reduced} were reduced; {len(failed)} differ")
+    print(f"{len(counts) - len(compared)} have too many states, and were not compared")
     sys.exit(bool(failed))

@@ -7,6 +7,7 @@ import sys
 from contextlib import suppress
 from dataclasses import replace
 from random import Random
+from typing import Literal
 
 import pytest
 
@@ -314,6 +315,36 @@ def test_store_and_informer():
     assert state["store1.lagging_replicas"] == ("{'k': 1}",)
     assert (state["controller1.cache"], state["controller1.pending_events"]) == (("'k' = 1",), ("'k' = 2",))
     assert not [name for name in state if "._" in name]
+    assert "store1.version" not in stepper.trace.listings
+    assert stepper.trace.hide(["version"]).steps[0].hidden == {"store1.version"}
+
+
+MARKUP = '<img src="x">'
+
+
+class WithMarkup(Model):
+    def setup(self):
+        [self.db] = self.make(MariaDB, 1, "db")
+        [self.queue] = self.make(Queue, 1, "queue")
+        [self.log] = self.make(Log, 1, "log")
+        self.db.create_table(MARKUP)
+        self.make(App, 1, "app")
+
+    @process
+    async def write(self, app: App, text: Literal['<img src="x">', "plain"]):
+        await self.db.transaction().insert(MARKUP, id=text, **{MARKUP: text})
+        await self.queue.publish(text)
+        self.log.subscribe(text)
+        await self.log.append(text, key=text)
+
+
+def test_pages_escape_the_text_of_a_model():
+    stepper = Stepper(WithMarkup)
+    run(stepper, "write(app1, 'plain')", *[f"write(app1, {MARKUP!r})"] * 3)
+    for page in (stepper.to_html(), render_evidence(stepper.trace, None, shows_states=True)):
+        assert "&lt;img" in page
+        assert "<img" not in page
+    assert "<img" not in render_mermaid(stepper.trace)
 
 
 @pytest.mark.exhaustive

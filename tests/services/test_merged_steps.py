@@ -91,10 +91,13 @@ def decide(model, **options):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", [0, 1, 5, 6, 9, 10, 11, 13, 14, 15, 16, 23, 24, 25])
 def test_generated_designs_keep_their_behaviour(seed, tmp_path):
-    if compare(load_design(seed, tmp_path), seed) is None:
-        pytest.skip("the design has too many states")
+    """These seeds give designs that have local steps, and at most `MAX_STATES` states."""
+    counts = compare(load_design(seed, tmp_path), seed)
+    assert counts is not None
+    full, merged = counts
+    assert merged < full
 
 
 def test_the_step_between_two_calls_is_merged():

@@ -6,6 +6,7 @@ import pytest
 
 from dscheck import Model, Node, Verdict, always, budget, explore, param, process, var
 from dscheck.checker.notation.precision import Precision, with_precision
+from dscheck.checker.rules.direct import policy
 from dscheck.services import (
     SQS,
     Beanstalkd,
@@ -167,6 +168,15 @@ class Draining(Jobs):
             message = await self.queue.receive()
             self.is_done = True
             await self.queue.ack(message)
+
+
+def test_the_steps_of_a_service_never_rule_out_symmetry(monkeypatch):
+    """Direct runs would, and without an allowance every other method has them."""
+    monkeypatch.setattr(policy.Policy, "_allowance", lambda *_: 0)
+    result = explore(Jobs.on(Queue), audit="none")
+    costs = {cost.name: cost.direct_runs for cost in result.profile}
+    assert (costs["requeue"], costs["time_out"]) == (0, 0)
+    assert any(costs.values())
 
 
 def test_the_step_after_an_ack_reads_no_other_message(monkeypatch):

@@ -47,6 +47,7 @@ def is_service_class(cls: type) -> bool:
     return any(base.__module__.startswith(SERVICES) for base in cls.__mro__)
 
 
+@cache
 def is_service_file(file: str) -> bool:
     return Path(file).resolve().parent == PACKAGE / "services"
 

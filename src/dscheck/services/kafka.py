@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Literal
 
 from dscheck import Usage
+from dscheck.checker.notation.usage import Remark
 from dscheck.services.log import Callback, Consumer, Log
 
 
@@ -32,6 +34,18 @@ class Kafka(Log):
             on_revoke=on_revoke,
             on_lost=on_lost,
         )
+
+    def _review_call(self, method: str, keywords: Collection[str], usage: Usage) -> Remark | None:
+        """With the default offset, a model may hold only because its consumers never get a record."""
+        has_own_default = type(self).subscribe is not Kafka.subscribe
+        if method != "subscribe" or "auto_offset_reset" in keywords or has_own_default:
+            return None
+        remedy = 'pass auto_offset_reset="earliest", or "latest" if that is intended'
+        if self._records and not usage.mentions("seek"):
+            text = f"a new group starts at the end of {self}, and so never reads the records of setup"
+            return Remark(f"{text}; {remedy}", is_warning=True)
+        text = f"a new group may skip the records that precede its first poll ({remedy})"
+        return Remark(text, is_warning=False)
 
     def _loses_no_automatic_commits(self, usage: Usage) -> bool:
         return usage.can_happen("lose") and usage.mentions("subscribe")

@@ -20,7 +20,8 @@ from asyncio import CancelledError
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from itertools import permutations, product
-from typing import Any, Final, Literal, NamedTuple, TypeVar
+from math import inf
+from typing import Any, ClassVar, Final, Literal, NamedTuple, TypeVar
 
 from dscheck import (
     Caller,
@@ -110,6 +111,11 @@ class Consumer:
 
         With `wait=False`, the batch may be empty even if there are records, and so it may be forever.
         """
+        if isinstance(max_records, float) and max_records != inf:
+            raise ModelError(
+                f"poll: max_records is {max_records!r}; pass an integer, or for a poll with a timeout, write "
+                "poll(wait=False)"
+            )
         if max_records is not None and max_records < 1:
             raise ModelError(f"poll: max_records is {max_records}; pass at least 1, or None for no limit")
         log = self._log
@@ -238,7 +244,8 @@ class Log(Node):
         async def consume(self, w: Worker):
             consumer = self.log.subscribe("billing")
             while True:
-                self.billed.update(record.value for record in await consumer.poll())
+                for record in await consumer.poll():
+                    self.billed.add(record.value)
                 with suppress(CommitFailed):
                     await consumer.commit()
 
@@ -265,6 +272,11 @@ class Log(Node):
     """
 
     _dscheck_presentation = "dscheck.services.display.log:LogPresentation"
+    _dscheck_inspections: ClassVar = {
+        "records": "await a consumer's poll()",
+        "committed": "await a @remote method of a subclass",
+        "lag": "await a @remote method of a subclass",
+    }
 
     partitions: int = 1
     timeouts: int = 1

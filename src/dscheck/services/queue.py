@@ -10,7 +10,7 @@ from __future__ import annotations
 from asyncio import CancelledError
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, Final, Literal, NamedTuple
+from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 from dscheck import (
     Caller,
@@ -134,6 +134,11 @@ class Queue(Node):
     """
 
     _dscheck_presentation = "dscheck.services.display.queue:QueuePresentation"
+    _dscheck_inspections: ClassVar = {
+        "messages": "await its receive(wait=False)",
+        "ready": "await its receive(wait=False)",
+        "dead_letters": "await a @remote method of a subclass",
+    }
 
     order: Literal["any", "fifo", "strict"] = "any"
     timeouts: int = 1

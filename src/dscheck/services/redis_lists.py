@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Final, Literal
+from typing import Any, ClassVar, Final, Literal
 
 from dscheck import ModelError, Usage, called_method, remote, require, simplification
 from dscheck.services.store import SpecificStore, Store
@@ -34,6 +34,8 @@ class ListValue:
 
 class RedisLists(SpecificStore):
     """The list commands of `Redis`."""
+
+    _dscheck_inspections: ClassVar = {**Store._dscheck_inspections, "elements": "await its lrange(...)"}
 
     def elements(self, key: str) -> list[Any]:
         """Return a list's elements from left to right, for a property. A process calls `lrange`."""

@@ -46,7 +46,7 @@ from dscheck.services.sql_engine import (
 )
 
 
-class _Gap(NamedTuple):
+class Gap(NamedTuple):
     """Gap locks in an index. They block the new rows that match the condition, and possibly all others."""
 
     table: str
@@ -71,11 +71,11 @@ class _Gap(NamedTuple):
 
 
 @dataclass
-class _Session(Session):
+class InnoDbSession(Session):
     possible_locks: frozenset[Lock] = frozenset()
     request: Lock | None = None
     """The lock for which its statement waits."""
-    gaps: tuple[_Gap, ...] = ()
+    gaps: tuple[Gap, ...] = ()
     cursor: Key | None = None
     """The row that the statement's scan has reached."""
     passed_writes: Versions = field(default_factory=dict)
@@ -89,14 +89,14 @@ class _Session(Session):
     def locks_gaps(self) -> bool:
         return self.isolation in ("repeatable read", "serializable")
 
-    def add_gap(self, gap: _Gap) -> None:
+    def add_gap(self, gap: Gap) -> None:
         self.gaps = add_once(self.gaps, gap)
 
-    def list_gaps(self) -> tuple[_Gap, ...]:
+    def list_gaps(self) -> tuple[Gap, ...]:
         """Include those that a waiting scan has passed."""
         if self.cursor and self.statement and self.locks_gaps:
             table, _, (below,) = self.cursor
-            return (*self.gaps, _Gap(table, True, self.statement.condition, below, self.may_use_index))
+            return (*self.gaps, Gap(table, True, self.statement.condition, below, self.may_use_index))
         return self.gaps
 
 
@@ -117,7 +117,7 @@ def _get_table_topic(table: str) -> Topic:
 
 
 class InnoDbEngine(AdvisoryEngine):
-    session_class = _Session
+    session_class = InnoDbSession
     snapshot_isolation = False
 
     def __init__(self, storage: Storage) -> None:
@@ -136,19 +136,19 @@ class InnoDbEngine(AdvisoryEngine):
     def get_topic(self, key: Key) -> Topic:
         return _get_table_topic(key.table)
 
-    def list_topics(self, session: _Session) -> set[Topic]:
+    def list_topics(self, session: InnoDbSession) -> set[Topic]:
         """Gap locks reach other rows, so the topics are whole tables."""
         locks = [*session.possible_locks, *([session.request] if session.request else [])]
         keys = [*(lock.key for lock in locks), *session.writes, *session.new_writes, *session.marked]
         gaps = {_get_table_topic(gap.table) for gap in session.list_gaps()}
         return super().list_topics(session) | gaps | set(map(self.get_topic, keys))
 
-    def _list_users(self, table: str, but: Session | None = None) -> list[_Session]:
+    def _list_users(self, table: str, but: Session | None = None) -> list[InnoDbSession]:
         """Return the sessions that have locks or writes in a table, and perhaps others."""
         topic = _get_table_topic(table)
         return self.list_others(but, topic) if but else self.list_sessions(topic)
 
-    def start(self, session: _Session, statement: Statement) -> None:
+    def start(self, session: InnoDbSession, statement: Statement) -> None:
         if request := statement.request:
             if not request.is_of_connection or request.lock.mode == "SHARE":
                 raise ModelError(
@@ -170,7 +170,7 @@ class InnoDbEngine(AdvisoryEngine):
         if takes_snapshot and session.snapshot is None:
             session.snapshot = {}
 
-    def scan(self, session: _Session, statement: Statement) -> None:
+    def scan(self, session: InnoDbSession, statement: Statement) -> None:
         if statement.limit == 0:
             return
         if not statement.lock:
@@ -205,21 +205,21 @@ class InnoDbEngine(AdvisoryEngine):
                 return Key(statement.table, names, tuple(equal[name] for name in names))
         return None
 
-    def _look_up(self, session: _Session, statement: Statement, entry: Key) -> None:
+    def _look_up(self, session: InnoDbSession, statement: Statement, entry: Key) -> None:
         lock = Lock(entry, statement.lock or "")
         session.new_writes = {}
         self._wait(session, lock)
         row = self.find_row(session, entry)
         if row is None:
             if session.locks_gaps:
-                session.add_gap(_Gap(entry.table, entry.is_primary, statement.condition))
+                session.add_gap(Gap(entry.table, entry.is_primary, statement.condition))
             if session.locks_gaps and entry in self._get_deleted(entry.table):
                 session.possible_locks |= {lock}
             return
         locks = {lock, lock._replace(key=get_key(entry.table, row))}
         if not entry.is_primary:
             if session.locks_gaps:
-                session.add_gap(_Gap(entry.table, is_primary=False))
+                session.add_gap(Gap(entry.table, is_primary=False))
             session.possible_locks |= {lock}
             self._wait(session, lock._replace(key=get_key(entry.table, row)))
         if session.locks_gaps or statement.condition.matches(row):
@@ -230,7 +230,7 @@ class InnoDbEngine(AdvisoryEngine):
         if statement.condition.matches(row):
             self._apply(session, statement, row)
 
-    def _scan_table(self, session: _Session, statement: Statement) -> None:
+    def _scan_table(self, session: InnoDbSession, statement: Statement) -> None:
         table, has_skipped, below = statement.table, False, None
         uncommitted = self._read_uncommitted(table)
         session.new_writes, session.passed_writes = session.passed_writes, {}
@@ -252,7 +252,7 @@ class InnoDbEngine(AdvisoryEngine):
                 break
         if session.locks_gaps:
             condition = None if has_skipped else statement.condition
-            session.add_gap(_Gap(table, True, condition, below, session.may_use_index))
+            session.add_gap(Gap(table, True, condition, below, session.may_use_index))
 
     def _list_usable_indexes(self, statement: Statement) -> list[tuple[str, ...]]:
         """Return the secondary indexes that the plan of a scan may read."""
@@ -260,7 +260,7 @@ class InnoDbEngine(AdvisoryEngine):
         unique = [names for names in table.unique if names[0] in equal]
         return unique + [names for names in table.indexes if names[0] in equal or statement.condition.where]
 
-    def _visit(self, session: _Session, statement: Statement, key: Key, uncommitted: Row | None) -> None:
+    def _visit(self, session: InnoDbSession, statement: Statement, key: Key, uncommitted: Row | None) -> None:
         lock, row = Lock(key, statement.lock or ""), self._read_own(session, key)
         if row and session.may_use_index:
             self._visit_entries(session, statement, row)
@@ -281,7 +281,7 @@ class InnoDbEngine(AdvisoryEngine):
         elif session.may_use_index and statement.condition.matches(uncommitted):
             self._wait(session, lock, is_certain=False)
 
-    def _visit_entries(self, session: _Session, statement: Statement, row: Row) -> None:
+    def _visit_entries(self, session: InnoDbSession, statement: Statement, row: Row) -> None:
         """A scan of an index locks an entry before its row, and a write locks them in the other order."""
         equal = dict(statement.condition.equal)
         for index in self._list_usable_indexes(statement):
@@ -293,23 +293,23 @@ class InnoDbEngine(AdvisoryEngine):
             if not any(conflicts(lock, other.locks | other.possible_locks) for other in others):
                 session.possible_locks |= {lock}
 
-    def _read_own(self, session: _Session, key: Key) -> Row | None:
+    def _read_own(self, session: InnoDbSession, key: Key) -> Row | None:
         """Return the latest version of a row, which a cascade of this statement may have written."""
         return session.new_writes.get(key, self.read_latest(session, key))
 
-    def _require_unchanged(self, session: _Session, key: Key, *, is_certain: bool) -> None:
+    def _require_unchanged(self, session: InnoDbSession, key: Key, *, is_certain: bool) -> None:
         """With snapshot isolation, a statement cannot lock a version that its snapshot lacks."""
         if self.snapshot_isolation and key in (session.snapshot or {}) and key not in session.writes:
             options = ("the plan does not visit a changed row", "the plan visits a changed row")
             if is_certain or self.choose(options) == options[1]:
                 raise SerializationFailure("another transaction has changed the row since the snapshot")
 
-    def _apply(self, session: _Session, statement: Statement, row: Row) -> None:
+    def _apply(self, session: InnoDbSession, statement: Statement, row: Row) -> None:
         if statement.verb != "SELECT":
             self._update(session, statement.table, row, change_row(statement, row))
         session.found += (row,)
 
-    def _update(self, session: _Session, table: str, old: Row, new: Row | None) -> None:
+    def _update(self, session: InnoDbSession, table: str, old: Row, new: Row | None) -> None:
         if new == old:  # the row does not become its own, so its snapshot still shows the older version
             return
         session.new_writes[get_key(table, old)] = new
@@ -330,7 +330,7 @@ class InnoDbEngine(AdvisoryEngine):
                 self._add_null_entries(session, table, new)
         self._update_indexes(session, table, old, new)
 
-    def _update_indexes(self, session: _Session, table: str, old: Row | None, new: Row | None) -> None:
+    def _update_indexes(self, session: InnoDbSession, table: str, old: Row | None, new: Row | None) -> None:
         """Move a row in the indexes that are not unique."""
         for index in self.tables[table].indexes:
             old_entry, new_entry = (row and get_entry(table, index, row) for row in (old, new))
@@ -344,7 +344,7 @@ class InnoDbEngine(AdvisoryEngine):
                     self._wait_for_gaps(session, table, new, is_primary=False)
                     self._lock(session, Lock(new_entry, "UPDATE"))
 
-    def insert(self, session: _Session, statement: Statement) -> Row | None:
+    def insert(self, session: InnoDbSession, statement: Statement) -> Row | None:
         try:
             return self._insert_row(session, statement)
         except ForeignKeyViolation:
@@ -353,7 +353,7 @@ class InnoDbEngine(AdvisoryEngine):
             self._undo_statement(session)
             return None
 
-    def _insert_row(self, session: _Session, statement: Statement) -> Row | None:
+    def _insert_row(self, session: InnoDbSession, statement: Statement) -> Row | None:
         row = Row(statement.values)
         key = get_key(statement.table, row)
         session.new_writes = {}
@@ -370,7 +370,7 @@ class InnoDbEngine(AdvisoryEngine):
             self.set_counter(statement.table, counter._replace(last_id=row.id))
         return row
 
-    def _add_entry(self, session: _Session, entry: Key, row: Row) -> Row | None:
+    def _add_entry(self, session: InnoDbSession, entry: Key, row: Row) -> Row | None:
         """Add a row to a unique index, or lock and return its duplicate."""
         assert session.statement
         is_upsert = session.statement.verb == "INSERT" and session.statement.changes is not None
@@ -380,7 +380,7 @@ class InnoDbEngine(AdvisoryEngine):
         duplicate = self.find_row(session, entry, but=None if entry.is_primary else row)
         was_deleted = entry in self._get_deleted(entry.table) or Lock(entry, "UPDATE") in session.locks
         if not entry.is_primary and (duplicate or was_deleted):
-            session.add_gap(_Gap(entry.table, is_primary=False))
+            session.add_gap(Gap(entry.table, is_primary=False))
         if duplicate:
             session.locks |= {check}
             return duplicate
@@ -398,7 +398,7 @@ class InnoDbEngine(AdvisoryEngine):
             session.locks |= {Lock(entry, "UPDATE")}
         return None
 
-    def _lock_next_entry(self, session: _Session, check: Lock, *, is_certain: bool) -> Key | None:
+    def _lock_next_entry(self, session: InnoDbSession, check: Lock, *, is_certain: bool) -> Key | None:
         """The check for a duplicate passes a deleted entry, and locks the next one, which this returns."""
         table, index, _ = check.key
         present = self._list_present_entries(table)
@@ -417,7 +417,7 @@ class InnoDbEngine(AdvisoryEngine):
             is_certain = False  # the check ends at this deleted entry, unless that has been purged
         return None
 
-    def _wait_for_gap_before(self, session: _Session, table: str, following: Key | None) -> None:
+    def _wait_for_gap_before(self, session: InnoDbSession, table: str, following: Key | None) -> None:
         """The new entry of a key goes after its deleted one, into the gap before the following entry."""
         possible = []
         for other in self._list_users(table, but=session):
@@ -441,7 +441,7 @@ class InnoDbEngine(AdvisoryEngine):
             present += session.marked
         return present
 
-    def _add_null_entries(self, session: _Session, table: str, row: Row) -> None:
+    def _add_null_entries(self, session: InnoDbSession, table: str, row: Row) -> None:
         """These have no duplicates, but go into a gap too."""
         for index in self.tables[table].unique:
             if None in get_entry(table, index, row).values:
@@ -449,7 +449,9 @@ class InnoDbEngine(AdvisoryEngine):
         if len(self.list_entries(table, row)) < len(self.tables[table].unique):
             self._wait_for_gaps(session, table, row, is_primary=False)
 
-    def _resolve_conflict(self, session: _Session, statement: Statement, entry: Key, row: Row) -> Row | None:
+    def _resolve_conflict(
+        self, session: InnoDbSession, statement: Statement, entry: Key, row: Row
+    ) -> Row | None:
         if statement.ignores_duplicates:
             return None
         if statement.changes is None:
@@ -465,7 +467,7 @@ class InnoDbEngine(AdvisoryEngine):
         table = self.tables[key.child]
         return next(names for names in (("id",), *table.unique, *table.indexes) if names[0] == key.column)
 
-    def _lock_parents(self, session: _Session, table: str, index: tuple[str, ...], row: Row) -> None:
+    def _lock_parents(self, session: InnoDbSession, table: str, index: tuple[str, ...], row: Row) -> None:
         """A foreign key is checked just before the row enters the index of that key."""
         for key in self.tables[table].foreign_keys:
             parent_id = row[key.column]
@@ -475,18 +477,18 @@ class InnoDbEngine(AdvisoryEngine):
             self._wait(session, lock)
             if self._read_own(session, lock.key) is None:
                 if session.locks_gaps:
-                    session.add_gap(_Gap(key.parent, True, Condition((("id", parent_id),))))
+                    session.add_gap(Gap(key.parent, True, Condition((("id", parent_id),))))
                 if lock.key in self._get_deleted(key.parent):
                     session.possible_locks |= {lock}
                 raise key.report_orphan(parent_id)
             session.locks |= {lock}
 
-    def _detach_children(self, session: _Session, key: ForeignKey, parent: Row) -> None:
+    def _detach_children(self, session: InnoDbSession, key: ForeignKey, parent: Row) -> None:
         index, parent_id = self._get_index(key), parent.id
         if key.on_delete == "restrict" and key.child == key.parent and parent[key.column] == parent_id:
             raise key.report_child(parent_id)  # its entry in the index is not yet marked as deleted
         if session.locks_gaps:
-            session.add_gap(_Gap(key.child, is_primary=index == ("id",)))
+            session.add_gap(Gap(key.child, is_primary=index == ("id",)))
         while children := self.list_children(session, key, parent_id):
             child = children[0]
             entry = get_entry(key.child, index, child)
@@ -502,11 +504,13 @@ class InnoDbEngine(AdvisoryEngine):
         """InnoDB knows nothing of the locks of GET_LOCK, which are metadata locks of the server."""
         return (find_request(waiter) is None) == (find_request(other) is None)
 
-    def _lock(self, session: _Session, lock: Lock, *, has_gap: bool = True) -> None:
+    def _lock(self, session: InnoDbSession, lock: Lock, *, has_gap: bool = True) -> None:
         self._wait(session, lock, has_gap=has_gap)
         session.locks |= {lock}
 
-    def _wait(self, session: _Session, lock: Lock, *, is_certain: bool = True, has_gap: bool = True) -> None:
+    def _wait(
+        self, session: InnoDbSession, lock: Lock, *, is_certain: bool = True, has_gap: bool = True
+    ) -> None:
         """Raise `Blocked` unless the lock is free.
 
         `is_certain` is whether every plan requests it, and `has_gap` whether a request for an entry of a
@@ -523,7 +527,7 @@ class InnoDbEngine(AdvisoryEngine):
                 self._end_request(session, unless=lock)
                 session.request = lock
                 if has_gap and not lock.key.is_primary:
-                    session.add_gap(_Gap(lock.key.table, is_primary=False))
+                    session.add_gap(Gap(lock.key.table, is_primary=False))
             raise Blocked(holders)
         if session.request == lock:
             self._end_request(session)
@@ -535,7 +539,7 @@ class InnoDbEngine(AdvisoryEngine):
             session, lock.key, is_certain=is_certain and bool(self.find_committed(lock.key))
         )
 
-    def _list_possible_holders(self, session: _Session, lock: Lock) -> list[_Session]:
+    def _list_possible_holders(self, session: InnoDbSession, lock: Lock) -> list[InnoDbSession]:
         """A new request may also have to queue behind those that wait."""
         is_new = session.request != lock and not _covers(session.possible_locks, lock)
         holders = []
@@ -545,7 +549,7 @@ class InnoDbEngine(AdvisoryEngine):
                 holders.append(other)
         return holders
 
-    def _end_request(self, session: _Session, unless: Lock | None = None) -> None:
+    def _end_request(self, session: InnoDbSession, unless: Lock | None = None) -> None:
         """A lock for which a statement has waited is kept, even if its row does not match."""
         if session.request and session.request != unless:
             session.possible_locks |= {session.request}
@@ -553,7 +557,7 @@ class InnoDbEngine(AdvisoryEngine):
                 session.add_gap(gap)
             session.request = None
 
-    def _list_inherited_gaps(self, session: _Session) -> list[_Gap]:
+    def _list_inherited_gaps(self, session: InnoDbSession) -> list[Gap]:
         """If a row is removed, the requests for it become gap locks, except some at the lower levels."""
         request, statement = session.request, session.statement
         if not (request and statement and request.key.is_primary):
@@ -561,10 +565,10 @@ class InnoDbEngine(AdvisoryEngine):
         if self._read_uncommitted(request.key.table).get(request.key):
             return []
         is_inherited = session.locks_gaps or request.mode == "SHARE" or statement.verb == "INSERT"
-        return [_Gap(request.key.table, is_primary=True)] if is_inherited else []
+        return [Gap(request.key.table, is_primary=True)] if is_inherited else []
 
     def _wait_for_gaps(
-        self, session: _Session, table: str, row: Row, *, is_primary: bool, old: Row | None = None
+        self, session: InnoDbSession, table: str, row: Row, *, is_primary: bool, old: Row | None = None
     ) -> None:
         """An update waits only if it moves the row into a locked range."""
         certain, possible = [], []
@@ -578,7 +582,7 @@ class InnoDbEngine(AdvisoryEngine):
         if holders := certain or self.choose_holders(possible):
             raise Blocked(holders)
 
-    def _wait_for_scans(self, session: _Session, table: str, row: Row) -> None:
+    def _wait_for_scans(self, session: InnoDbSession, table: str, row: Row) -> None:
         """Whichever index a scan has read, an insert of a matching row waits in one of them."""
         holders = [
             other
@@ -601,12 +605,12 @@ class InnoDbEngine(AdvisoryEngine):
 
     # -- endings
 
-    def finish(self, session: _Session, reply: Reply) -> None:
+    def finish(self, session: InnoDbSession, reply: Reply) -> None:
         self._end_request(session)
         super().finish(session, reply)
         session.cursor, session.passed_writes, session.may_use_index = None, {}, False
 
-    def fail(self, session: _Session, error: SqlError) -> None:
+    def fail(self, session: InnoDbSession, error: SqlError) -> None:
         if find_request(session):  # even a deadlock in GET_LOCK leaves the transaction as it is
             return
         if isinstance(error, Deadlock | SerializationFailure):
@@ -618,7 +622,7 @@ class InnoDbEngine(AdvisoryEngine):
                 self.wake_waiters(session)
             self._undo_statement(session)
 
-    def _undo_statement(self, session: _Session) -> None:
+    def _undo_statement(self, session: InnoDbSession) -> None:
         """Its locks remain, except those on the index entries that it has added."""
         for key, row in session.new_writes.items():
             old = self.read_latest(session, key)
@@ -632,11 +636,11 @@ class InnoDbEngine(AdvisoryEngine):
             session.locks -= added
             session.possible_locks |= added
             if added:
-                session.add_gap(_Gap(key.table, is_primary=True))
+                session.add_gap(Gap(key.table, is_primary=True))
                 self.wake_waiters(session)
         session.new_writes = {}
 
-    def _has_written(self, session: _Session, entry: Key) -> bool:
+    def _has_written(self, session: InnoDbSession, entry: Key) -> bool:
         """Return whether the entry was there before the statement, even if the transaction has deleted it."""
         table = entry.table
         rows = [*list_rows(self.read_committed(table), table), *list_rows(session.writes, table)]
@@ -648,7 +652,7 @@ class InnoDbEngine(AdvisoryEngine):
         others = [get_entry(table, index, row) for index in self.tables[table].indexes]
         return self.list_entries(table, row) + others
 
-    def commit(self, session: _Session) -> None:
+    def commit(self, session: InnoDbSession) -> None:
         super().commit(session)
         for name, table in self.tables.items():
             locked = {lock.key for lock in session.locks if lock.key.table == name}

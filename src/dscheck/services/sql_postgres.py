@@ -45,7 +45,7 @@ from dscheck.services.sql_engine import (
 
 Writes = frozenset[tuple[str, Row]]
 """Tables, each with the old or the new version of a row."""
-_WRITTEN: Final = "WRITTEN"
+WRITTEN: Final = "WRITTEN"
 """The mode of a lock on an index entry of a row that is written. An insert waits for this lock alone."""
 _CONCURRENT_UPDATE: Final = "another transaction has changed the row since the snapshot"
 _DEPENDENCIES: Final = "its reads and writes conflict with those of concurrent transactions"
@@ -89,7 +89,7 @@ class _Trigger(NamedTuple):
 
 
 @dataclass
-class _Session(Session):
+class PostgresSession(Session):
     is_aborted: bool = False
     deleted: frozenset[Key] = frozenset()
     targets: tuple[Key, ...] = ()
@@ -148,14 +148,14 @@ def _abstract(value: Any) -> Any:
 
 
 class PostgresEngine(AdvisoryEngine):
-    session_class = _Session
+    session_class = PostgresSession
     _inserted: frozenset[Key] = frozenset()
     """The new rows that were committed in this step."""
 
     def get_topic(self, key: Key) -> Topic:
         return key.table, key.names, tuple(map(_abstract, key.values))
 
-    def start(self, session: _Session, statement: Statement) -> None:
+    def start(self, session: PostgresSession, statement: Statement) -> None:
         if session.is_aborted:
             raise TransactionAborted("an earlier statement of the transaction has failed")
         if session.snapshot is None and session.isolation in ("repeatable read", "serializable"):
@@ -187,12 +187,12 @@ class PostgresEngine(AdvisoryEngine):
         rows = [row for row in deleted if row] + super().read_snapshot(session, table)
         return sorted(rows, key=lambda row: row.id)
 
-    def scan(self, session: _Session, statement: Statement) -> None:
+    def scan(self, session: PostgresSession, statement: Statement) -> None:
         if not session.is_in_trigger:
             self._scan_targets(session, statement)
         self._fire_triggers(session)
 
-    def _scan_targets(self, session: _Session, statement: Statement) -> None:
+    def _scan_targets(self, session: PostgresSession, statement: Statement) -> None:
         self._allow_false_positive(session, statement)
         while session.targets and len(session.found) != statement.limit:
             key = session.targets[0]
@@ -216,7 +216,7 @@ class PostgresEngine(AdvisoryEngine):
             last_id = session.found[-1].id if len(session.found) == statement.limit else None
             session.reads = add_once(session.reads, _Read(statement.table, statement.condition, last_id))
 
-    def _get_mode(self, session: _Session, statement: Statement, key: Key) -> str:
+    def _get_mode(self, session: PostgresSession, statement: Statement, key: Key) -> str:
         """An update that changes no unique key takes a weaker lock, which matters only to foreign keys."""
         if statement.verb in ("SELECT", "DELETE") or not self._has_triggers(key.table):
             return statement.lock or "UPDATE"
@@ -242,7 +242,7 @@ class PostgresEngine(AdvisoryEngine):
         )
 
     def choose_order(
-        self, session: _Session, keys: tuple[Key, ...], *, matters: bool = False
+        self, session: PostgresSession, keys: tuple[Key, ...], *, matters: bool = False
     ) -> tuple[Key, ...]:
         """An UPDATE or DELETE writes rows in the order of its plan. That matters if it has to wait."""
         if not matters and not any(self.list_holders(session, Lock(key, "UPDATE")) for key in keys):
@@ -250,19 +250,19 @@ class PostgresEngine(AdvisoryEngine):
         by_id = {key.values[0]: key for key in keys}
         return tuple(by_id[one] for one in self.choose(list(permutations(by_id))))
 
-    def _is_stale(self, session: _Session, key: Key, condition: Condition) -> bool:
+    def _is_stale(self, session: PostgresSession, key: Key, condition: Condition) -> bool:
         """Return whether the statement has found a version that a committed transaction has replaced."""
         if session.snapshot is None or key not in session.snapshot:
             return False
         return key not in session.writes or condition.matches(session.snapshot[key])
 
-    def insert(self, session: _Session, statement: Statement) -> Row | None:
+    def insert(self, session: PostgresSession, statement: Statement) -> Row | None:
         if not session.is_in_trigger and (row := self._insert_row(session, statement)):
             session.found = (row,)
         self._fire_triggers(session)
         return session.found[0] if session.found else None
 
-    def _insert_row(self, session: _Session, statement: Statement) -> Row | None:
+    def _insert_row(self, session: PostgresSession, statement: Statement) -> Row | None:
         self._allow_false_positive(session, statement)
         table, row = statement.table, Row(statement.values)
         session.new_writes = {}
@@ -280,7 +280,7 @@ class PostgresEngine(AdvisoryEngine):
         self._write(session, table, None, row)
         return row
 
-    def _allow_race(self, session: _Session, statement: Statement, duplicate: Row) -> None:
+    def _allow_race(self, session: PostgresSession, statement: Statement, duplicate: Row) -> None:
         """If two upserts check their conflict target at once, one fails on another key that they share."""
         if statement.ignores_duplicates or get_key(statement.table, duplicate) not in self._inserted:
             return
@@ -290,7 +290,7 @@ class PostgresEngine(AdvisoryEngine):
                 if self.choose(options) == options[1]:
                     raise UniqueViolation(format_duplicate(entry))
 
-    def _resolve_conflict(self, session: _Session, statement: Statement, duplicate: Row) -> Row | None:
+    def _resolve_conflict(self, session: PostgresSession, statement: Statement, duplicate: Row) -> Row | None:
         key = get_key(statement.table, duplicate)
         if not statement.ignores_duplicates:
             lock = Lock(key, self._get_mode(session, statement, key))
@@ -306,20 +306,20 @@ class PostgresEngine(AdvisoryEngine):
             self._write(session, statement.table, duplicate, row)
         return row
 
-    def _write(self, session: _Session, table: str, old: Row | None, new: Row | None) -> None:
+    def _write(self, session: PostgresSession, table: str, old: Row | None, new: Row | None) -> None:
         versions = [row for row in (old, new) if row]
         key = get_key(table, versions[0])
         if session.isolation == "serializable":
             session.written |= {(table, row) for row in versions}
         old_entries = self._list_all_entries(table, old)
-        session.locks |= {Lock(entry, _WRITTEN) for entry in old_entries}
+        session.locks |= {Lock(entry, WRITTEN) for entry in old_entries}
         for entry in self._list_all_entries(table, new):
             if entry not in old_entries:
                 self._wait_for_writers(session, entry)
                 if self.find_row(session, entry):
                     self._require_serializable(session)
                     raise UniqueViolation(format_duplicate(entry))
-                session.locks |= {Lock(entry, _WRITTEN)}
+                session.locks |= {Lock(entry, WRITTEN)}
         session.new_writes[key] = new
         if new is None:
             session.deleted |= {key}
@@ -328,28 +328,28 @@ class PostgresEngine(AdvisoryEngine):
     def _list_all_entries(self, table: str, row: Row | None) -> list[Key]:
         return [get_key(table, row), *self.list_entries(table, row)] if row else []
 
-    def _wait_for_writers(self, session: _Session, entry: Key) -> None:
+    def _wait_for_writers(self, session: PostgresSession, entry: Key) -> None:
         others = self.list_others(session, self.get_topic(entry))
-        if writers := [other for other in others if Lock(entry, _WRITTEN) in other.locks]:
+        if writers := [other for other in others if Lock(entry, WRITTEN) in other.locks]:
             raise Blocked(writers)
 
-    def list_deadlocked(self) -> list[_Session]:
+    def list_deadlocked(self) -> list[PostgresSession]:
         """The waiters for a lock queue behind each other, so a cycle may pass through any of them."""
         cycle = super().list_deadlocked()
         keys = [session.awaited_key for session in cycle if session.awaited_key]
         return [one for one in self.list_sessions(WAITING) if one in cycle or one.awaited_key in keys]
 
-    def finish(self, session: _Session, reply: Reply) -> None:
+    def finish(self, session: PostgresSession, reply: Reply) -> None:
         super().finish(session, reply)
         session.targets, session.arbiter, session.triggers, session.is_in_trigger = (), (), (), False
 
-    def fail(self, session: _Session, error: SqlError) -> None:
+    def fail(self, session: PostgresSession, error: SqlError) -> None:
         self.put_session(
-            _Session(session.connection, session.isolation, session.connection_locks, is_aborted=True)
+            PostgresSession(session.connection, session.isolation, session.connection_locks, is_aborted=True)
         )
         self.wake_waiters(session)
 
-    def commit(self, session: _Session) -> None:
+    def commit(self, session: PostgresSession) -> None:
         """That of an aborted transaction has nothing to write, and reports no error."""
         self._fire_deferred_triggers(session)
         if session.isolation == "serializable":
@@ -375,7 +375,9 @@ class PostgresEngine(AdvisoryEngine):
     def _has_triggers(self, table: str) -> bool:
         return bool(self.tables[table].foreign_keys or self.list_references(table))
 
-    def _queue_triggers(self, session: _Session, row_key: Key, old: Row | None, new: Row | None) -> None:
+    def _queue_triggers(
+        self, session: PostgresSession, row_key: Key, old: Row | None, new: Row | None
+    ) -> None:
         if new is None:
             for key in self.list_references(row_key.table):
                 session.queue(_Trigger(key, row_key.values[0], is_for_child=False))
@@ -386,7 +388,7 @@ class PostgresEngine(AdvisoryEngine):
             if is_checked and new[key.column] is not None:
                 session.queue(_Trigger(key, new[key.column], is_for_child=True))
 
-    def _fire_deferred_triggers(self, session: _Session) -> None:
+    def _fire_deferred_triggers(self, session: PostgresSession) -> None:
         """The transaction may since have removed the new child, or inserted the parent again."""
         for trigger in session.deferred:
             if trigger.is_for_child:
@@ -398,7 +400,7 @@ class PostgresEngine(AdvisoryEngine):
         session.deferred = ()
         self._fire_triggers(session)
 
-    def _fire_triggers(self, session: _Session) -> None:
+    def _fire_triggers(self, session: PostgresSession) -> None:
         while session.triggers:
             trigger, has_waited = session.triggers[0], session.is_in_trigger
             if not has_waited:
@@ -411,7 +413,7 @@ class PostgresEngine(AdvisoryEngine):
                 self._detach_children(session, trigger)
             session.triggers, session.is_in_trigger = session.triggers[1:], False
 
-    def _start_trigger(self, session: _Session, trigger: _Trigger) -> None:
+    def _start_trigger(self, session: PostgresSession, trigger: _Trigger) -> None:
         """The parent must be in the snapshot, but children count even if they are newer."""
         key, parent_id = trigger.key, trigger.parent_id
         session.writes |= session.new_writes
@@ -431,7 +433,7 @@ class PostgresEngine(AdvisoryEngine):
             assert session.statement
             self._allow_false_positive(session, session.statement)
 
-    def _lock_target(self, session: _Session, mode: str) -> Key:
+    def _lock_target(self, session: PostgresSession, mode: str) -> Key:
         lock = Lock(session.targets[0], mode)
         if holders := self.list_holders(session, lock):
             raise Blocked(holders)
@@ -439,14 +441,14 @@ class PostgresEngine(AdvisoryEngine):
         session.targets = session.targets[1:]
         return lock.key
 
-    def _lock_parent(self, session: _Session, trigger: _Trigger) -> None:
+    def _lock_parent(self, session: PostgresSession, trigger: _Trigger) -> None:
         if not session.targets:
             raise trigger.key.report_orphan(trigger.parent_id)
         if session.targets[0] in session.rekeyed and session.targets[0] not in session.writes:
             raise SerializationFailure(_CONCURRENT_UPDATE)
         self._lock_target(session, "KEY SHARE")
 
-    def _require_no_child(self, session: _Session, trigger: _Trigger, *, has_waited: bool) -> None:
+    def _require_no_child(self, session: PostgresSession, trigger: _Trigger, *, has_waited: bool) -> None:
         while session.targets:
             key = self._lock_target(session, "KEY SHARE")
             if has_waited and key in session.rekeyed:
@@ -455,7 +457,7 @@ class PostgresEngine(AdvisoryEngine):
             if child and child[trigger.key.column] == trigger.parent_id:
                 raise trigger.key.report_child(trigger.parent_id)
 
-    def _detach_children(self, session: _Session, trigger: _Trigger) -> None:
+    def _detach_children(self, session: PostgresSession, trigger: _Trigger) -> None:
         foreign_key = trigger.key
         is_unique = any(foreign_key.column in names for names in self.tables[foreign_key.child].unique)
         mode = "UPDATE" if foreign_key.on_delete == "cascade" or is_unique else "NO KEY UPDATE"
@@ -469,7 +471,7 @@ class PostgresEngine(AdvisoryEngine):
 
     # -- SSI
 
-    def _record_commit(self, session: _Session, other: _Session) -> None:
+    def _record_commit(self, session: PostgresSession, other: PostgresSession) -> None:
         other.missed |= session.written
         if _overlaps(session.reads, session.missed):
             other.missed_of_pivots |= session.written
@@ -485,7 +487,7 @@ class PostgresEngine(AdvisoryEngine):
         if session.reads and earlier:
             other.readers = add_once(other.readers, _Reader(session.reads, earlier))
 
-    def _require_serializable(self, session: _Session) -> None:
+    def _require_serializable(self, session: PostgresSession) -> None:
         is_pivot = any(
             _overlaps(reader.reads, session.written) and _overlaps(session.reads, reader.earlier)
             for reader in session.readers
@@ -493,7 +495,7 @@ class PostgresEngine(AdvisoryEngine):
         if is_pivot or _overlaps(session.reads, session.missed_of_pivots):
             raise SerializationFailure(_DEPENDENCIES)
 
-    def _allow_false_positive(self, session: _Session, statement: Statement) -> None:
+    def _allow_false_positive(self, session: PostgresSession, statement: Statement) -> None:
         may_be_pivot = session.written or statement.verb in ("INSERT", "UPDATE", "DELETE")
         is_suspect = may_be_pivot or session.may_have_missed_pivot
         is_suspect = is_suspect and session.may_have_missed_write

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from copy import deepcopy
 from enum import Enum
-from typing import Any, Concatenate, Final, Literal, NamedTuple, ParamSpec, TypeAlias, TypeVar
+from typing import Any, ClassVar, Concatenate, Final, Literal, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
 from dscheck import (
     ModelError,
@@ -98,6 +98,11 @@ class Store(Node):
     """
 
     _dscheck_presentation = "dscheck.services.display.store:StorePresentation"
+    _dscheck_inspections: ClassVar = {
+        "data": "await its get(...) or put(...)",
+        "expiring": "await its renew(...)",
+        "version": "await its get_versioned(...)",
+    }
 
     versions: Literal["etcd", "kubernetes", "redis", "s3"] = "etcd"
     stale_reads: bool = False

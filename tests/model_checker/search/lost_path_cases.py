@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import cache
 
 from dscheck import *
+from dscheck.services import Log, Postgres
 """
 
 
@@ -72,6 +73,27 @@ class Slow(Model):
         require(sum(other.jobs for other in self.workers) < 9)
         w.jobs += 1
 {body}"""
+
+
+def with_database(body: str) -> str:
+    """A model whose clients have a local step between their calls."""
+    return f"""
+class Client(Node): ...
+
+class Slow(Model):
+    def setup(self):
+        [self.db] = self.make(Postgres, 1, "db")
+        self.db.create_table("t")
+        self.make(Client, 3, "c")
+{body}"""
+
+
+_SELECTS = """
+    @process
+    async def read(self, c: Client):
+        for _ in range(4):
+            await self.db.select("t")
+"""
 
 
 def with_stages(body: str) -> str:
@@ -341,5 +363,72 @@ class Slow(Model):
         min(idle).jobs += 1  # here
 """,
         {"min(idle)": "choose(idle)", "200": "9"},
+    ),
+    "a process holds a variable in a pause": Case(
+        "states without sharing",
+        "in a statement of its own",
+        with_set("""
+    @process
+    def copy(self):
+        self.seen.add((yield from self.fetch()))  # here
+
+    def fetch(self):
+        yield
+        return 0
+""").replace("range(10)", "range(7)"),
+        {"self.seen.add((yield from self.fetch()))": "n = yield from self.fetch(); self.seen.add(n)"},
+    ),
+    "a process holds a dict": Case(
+        "merged steps",
+        "in a tuple or a frozen dataclass",
+        with_database("""
+    @process
+    async def read(self, c: Client):
+        order = dict(id=1, total=2)
+        for _ in range(4):
+            await self.db.select("t", id=len(order))  # here
+"""),
+        {"dict(id=1, total=2)": "(1, 2)"},
+        {"merge_steps": "on"},
+    ),
+    "the model has the name of a private variable": Case(
+        "merged steps",
+        "rename your own attribute",
+        with_database(f"""
+        self._sockets = 2  # here
+        self.limit = self._sockets
+{_SELECTS}"""),
+        {"_sockets": "sockets"},
+        {"merge_steps": "on"},
+    ),
+    "a property observes steps": Case(
+        "merged steps",
+        "check is_true in a smaller model",
+        with_database(f"""{_SELECTS}
+    @every_step  # here
+    def is_true(self):
+        return not self.db.rows("t")
+"""),
+        {"@every_step": "@always"},
+    ),
+    "a service has many states": Case(
+        "footprints of a service",
+        "give log1 fewer consumers, partitions or records",
+        """
+class Worker(Node): ...
+
+class Slow(Model):
+    def setup(self):
+        [self.log] = self.make(Log, 1, "log")  # here
+        self.log.append("a")
+        self.make(Worker, 3, "w")
+
+    @process
+    async def consume(self, w: Worker):
+        consumer = self.log.subscribe("g")
+        while True:
+            await consumer.poll()
+""",
+        {"Worker, 3": "Worker, 1"},
     ),
 }

@@ -183,6 +183,7 @@ def test_symmetry_needs_footprints(monkeypatch: pytest.MonkeyPatch) -> None:
     automatic, required = explore(Pool()), explore(Pool(), symmetry="on", direct="on")
     assert automatic.symmetry is not None
     assert automatic.symmetry.refused == ("it needs footprints, which do not pay for accept, within_limit",)
+    assert dict(automatic.summary_rows())["symmetry"].startswith("not used, which affects only the speed: it")
     assert (required.states, list_direct(required)) == (automatic.states, set())
 
 

@@ -13,11 +13,12 @@ from typing import Any
 
 import pytest
 
-from dscheck import Model, Result, explore
+from dscheck import Model, Result, Verdict, explore
 from dscheck.checker.catalogue import names
 from dscheck.checker.search.diagnostics.fast_paths import diagnosis, methods
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import FastPath
-from dscheck.checker.search.reduction import symmetry
+from dscheck.checker.search.diagnostics.profile import format_slowest
+from dscheck.checker.search.reduction import merging, symmetry
 from dscheck.cli.output.progress import format_search_progress
 from model_checker.differential.agreement import without_measurements
 from model_checker.search.lost_path_cases import CASES, HEADER, Case, with_set
@@ -74,6 +75,10 @@ def has_regained(fast_path: FastPath, slow: Result, fast: Result) -> bool:
     match fast_path:
         case FastPath.SYMMETRY:
             return fast.symmetry is not None and bool(fast.symmetry.classes)
+        case FastPath.MERGED_STEPS:
+            return fast.has_merged_steps and fast.states < slow.states
+        case FastPath.SERVICE_FOOTPRINTS:
+            return 2 * count_runs(fast) < count_runs(slow)
         case FastPath.UNORDERED_STATES:
             return 2 * fast.states < slow.states
         case FastPath.ORDER_ANALYSIS:
@@ -88,6 +93,10 @@ def has_regained(fast_path: FastPath, slow: Result, fast: Result) -> bool:
 def test_remedy_restores_the_fast_path(case: Case, load: Load, monkeypatch: pytest.MonkeyPatch) -> None:
     if case.fast_path == FastPath.SYMMETRY:
         monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 100)
+    if case.fast_path == FastPath.MERGED_STEPS:
+        monkeypatch.setattr(merging, "AUTO_THRESHOLD_STATES", 100)
+    if case.fast_path == FastPath.SERVICE_FOOTPRINTS:
+        monkeypatch.setattr(methods, "_MIN_RUNS", 100)
     slow = explore(load(case.source), profile=True, **case.options)
     assert slow.lost_paths, slow
     lost = slow.lost_paths[0]
@@ -95,7 +104,15 @@ def test_remedy_restores_the_fast_path(case: Case, load: Load, monkeypatch: pyte
     assert case.remedy in lost.remedy
     fast = explore(load(follow_remedy(case)), profile=True, **case.options)
     assert fast.lost_paths == ()
+    assert slow.diagnosis_failure == fast.diagnosis_failure == ""
     assert has_regained(lost.fast_path, slow, fast), (slow, fast)
+
+
+def test_slowest_methods_have_no_line_of_a_service(load: Load) -> None:
+    result = explore(load(CASES["a service has many states"].source.replace("Worker, 3", "Worker, 2")))
+    for name, location in (("consume", " at slow0.py:"), ("rebalance", "")):
+        costs = [cost for cost in result.profile if cost.name == name]
+        assert format_slowest(costs, costs[0].seconds).rstrip("0123456789") == f"{name} 100%{location}"
 
 
 def test_each_fast_path_has_a_case() -> None:
@@ -176,13 +193,15 @@ def test_progress_line_names_the_line_and_the_remedy(load: Load, options: dict[s
     assert result.lost_paths[0].line == find_marked_line(UNCOMPILED)
 
 
-def test_error_in_the_diagnosis_ends_no_search(load: Load, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("profile", [False, True])
+def test_error_in_the_diagnosis_is_reported_beside_the_verdict(
+    load: Load, monkeypatch: pytest.MonkeyPatch, profile: bool
+) -> None:
     monkeypatch.setattr(methods.MethodDiagnosis, "explain", lambda _: 1 / 0)
-    model = load(UNCOMPILED.source)
     with speed_up_clock(1e6):
-        assert explore(model).stop == "exhausted"
-    with pytest.raises(ZeroDivisionError):
-        explore(model, profile=True)
+        result = explore(load(UNCOMPILED.source), profile=profile)
+    assert (result.stop, result.verdict) == ("exhausted", Verdict.HOLDS)
+    assert "failed with ZeroDivisionError('division by zero') at test_lost_paths.py:" in str(result)
 
 
 @pytest.mark.sampled(10, ci=4)
@@ -190,4 +209,5 @@ def test_error_in_the_diagnosis_ends_no_search(load: Load, monkeypatch: pytest.M
 def test_lines_in_the_catalogue_are_its_own(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(methods, "_MIN_RUNS", 1)
     result = explore(name, states=300, audit="none", profile=True)
+    assert result.diagnosis_failure == ""
     assert all("models" in Path(lost.file).parts for lost in result.lost_paths)

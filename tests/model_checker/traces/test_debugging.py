@@ -1,6 +1,8 @@
 """What a step prints, hidden variables, and the debugger."""
 
+import io
 import json
+import logging
 import sys
 import time
 from subprocess import PIPE
@@ -12,6 +14,8 @@ from dscheck import Model, Stepper, action, always, explore, var
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.limits import Budget, Limits
 from support.command import dscheck, popen
+
+_LOGGER = logging.getLogger("test_debugging")
 
 
 class Noisy(Model):
@@ -36,6 +40,22 @@ def test_what_a_step_prints_is_in_the_trace_and_nowhere_else(direct, capsys):
     assert "  2  advance()\n       printed: x is 1 \\x1b[2J\n" in str(result)
     assert Trace.from_json(result.trace.to_json()).steps[0].printed == ("x is 0 \x1b[2J",)
     assert (capsys.readouterr().out, sys.stdout) == ("", stdout)
+
+
+def test_logging_to_the_terminal_counts_as_printing(capsys, monkeypatch):
+    class Logs(Noisy):
+        @action
+        def advance(self):
+            _LOGGER.warning("x is %d", self.x)
+            self.x += 1
+
+    file = io.StringIO()
+    monkeypatch.setattr(_LOGGER, "handlers", [logging.StreamHandler(), logging.StreamHandler(file)])
+    result = explore(Logs())
+    assert result.trace.steps[1].printed == ("WARNING: x is 1",)
+    assert "x is 1" in file.getvalue()
+    _LOGGER.warning("after the search")
+    assert capsys.readouterr().err == "after the search\n"
 
 
 def test_a_stepper_shows_it_too(capsys):

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, TypeGuard
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.common.lazy import load_module
@@ -29,6 +29,8 @@ class Presentation(ABC):
     """What a client needs whose call is blocked."""
     requirements: ClassVar[Mapping[str, str]] = {}
     """What each action of the service needs, in words, since its guards read private variables."""
+    sizes: ClassVar[str] = "clients or keys"
+    """What multiplies the service's states, for the advice on a slow search."""
     listings: dict[str, list[str]]
     """The lines of each listing, by its name without that of the node."""
 
@@ -44,7 +46,7 @@ class Presentation(ABC):
         return self.listings
 
 
-def is_service(value: object) -> bool:
+def is_service(value: object) -> TypeGuard[Node]:
     return isinstance(value, Node) and hasattr(type(value), _HOOK)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
 from dscheck.checker.notation import values
@@ -44,6 +45,14 @@ class Usage:
         )
 
 
+class Remark(NamedTuple):
+    """What a service reports about a line of the model."""
+
+    text: str
+    is_warning: bool
+    """Otherwise it is an assumption."""
+
+
 class RelevantSimplifications(NamedTuple):
     assumptions: tuple[str, ...]
     warnings: tuple[str, ...]
@@ -68,13 +77,13 @@ def _find_relevant(model: Model) -> Iterator[tuple[Node, Simplification]]:
         if not declared:
             continue
         usage = usage or Usage(model.layout)
-        starts = _list_distinct_starts(model.layout, node)
+        starts = list_distinct_starts(model.layout, node)
         for simplification in declared:
             if any(_holds_in(start, model, node, simplification, usage) for start in starts):
                 yield node, simplification
 
 
-def _list_distinct_starts(layout: Layout, node: Node) -> list[InitialState]:
+def list_distinct_starts(layout: Layout, node: Node) -> list[InitialState]:
     """Return one initial state for each initial state of the node."""
     distinct = {}
     for start in layout.starts:
@@ -86,7 +95,14 @@ def _list_distinct_starts(layout: Layout, node: Node) -> list[InitialState]:
 def _holds_in(
     start: InitialState, model: Model, node: Node, simplification: Simplification, usage: Usage
 ) -> bool:
+    with reading_start(model, start), user_code(simplification.condition.__qualname__):
+        return bool(simplification.condition(node, usage))
+
+
+@contextmanager
+def reading_start(model: Model, start: InitialState) -> Iterator[None]:
+    """Give the variables their values in an initial state."""
     run = SetupRun(model, [], model.layout, [])
     run.written.update(start.values)
-    with model.layout.lock, running(run), user_code(simplification.condition.__qualname__):
-        return bool(simplification.condition(node, usage))
+    with model.layout.lock, running(run):
+        yield

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules import phases
 from dscheck.common.phases import Phase
-from dscheck.common.user_frames import is_dscheck, is_user_code
+from dscheck.common.user_frames import is_dscheck, is_service_file, is_user_code
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
@@ -184,11 +184,17 @@ def list_costs(profilers: Iterable[tuple[str, Profiler]]) -> tuple[MethodCost, .
 
 
 def _find_model_line(frame: FrameType | None, model_file: str) -> _Line | None:
-    """Return the innermost line of the model's code in the running method; None if dscheck itself reads."""
+    """Return the innermost line of the model's code in the running method; None if dscheck itself reads.
+
+    A read in a service belongs to the line that has called it, unless the service takes the step itself.
+    """
+    in_service = None
     # `compiled_model` calls the method, so the frames from there outwards are not part of the run.
     while frame is not None and frame.f_globals.get("__name__") != "dscheck.checker.rules.compiled_model":
         file = frame.f_code.co_filename
-        if file == model_file or is_user_code(file):  # the model may be installed among the libraries
+        if is_service_file(file):
+            in_service = in_service or (file, frame.f_lineno)
+        elif file == model_file or is_user_code(file):  # the model may be installed among the libraries
             return file, frame.f_lineno
         frame = frame.f_back
-    return None
+    return in_service

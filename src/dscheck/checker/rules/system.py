@@ -68,7 +68,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.members.steps import ActionNarrower
-    from dscheck.checker.rules.reduction.local_steps import LocalSteps
+    from dscheck.checker.rules.reduction.local_steps import Locality, LocalSteps
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
     from dscheck.checker.rules.runs.footprint import Footprint
@@ -130,6 +130,8 @@ class System(CompiledModel):
         self._checked_orders = 0
         self._permutations: PermutationTables | None = None
         self._local_steps: LocalSteps | None = None
+        self.locality: Locality | None = None
+        """That of the merged steps, or of the last sample of states; None before either."""
         self._add(fixed_steps(model))
         # The steps that deliver a message are added when it is first sent. `setup` may have sent some.
         for start in model.layout.starts:
@@ -409,8 +411,10 @@ class System(CompiledModel):
         """Return how many of these reachable states a search with merged steps would not store."""
         from dscheck.checker.rules.reduction.local_steps import LocalSteps
 
+        steps = LocalSteps(self, self._learn_tree)
+        self.locality = steps.locality
         with self._timed():
-            count = sum(map(LocalSteps(self, self._learn_tree).has_any, states))
+            count = sum(map(steps.has_any, states))
             self._update_permutations()
         return count
 
@@ -419,6 +423,7 @@ class System(CompiledModel):
         from dscheck.checker.rules.reduction.local_steps import LocalSteps, list_process_steps
 
         self._local_steps = LocalSteps(self, self._learn_tree)
+        self.locality = self._local_steps.locality
         for step, place in list(list_process_steps(self)):
             tree, instance = self.rules.add_local_tree(step), self.instances[step]
             name = f"local steps of {instance.name}"

@@ -32,6 +32,7 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint, storage_options
 from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diagnosis
+from dscheck.checker.search.diagnostics.fast_paths.evidence import SearchSoFar
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
@@ -209,7 +210,7 @@ class Exploration:
             result = build_empty_result(cls, params, self._request, stop, seconds, folder)
         else:
             result = self._conclude(report, stop, liveness)
-            self._diagnose()
+            self._diagnose(result.states)
         if long_calls.warning and stop in ("time", "memory", "interrupted"):
             return replace(result, mistakes=(long_calls.warning, *result.mistakes))
         return result
@@ -227,19 +228,22 @@ class Exploration:
         assert isinstance(report, Report)
         return walks.complete(system, report, result)
 
-    def _diagnose(self) -> None:
+    def _diagnose(self, states: int) -> None:
         if (diagnosis := current_diagnosis.get()) is not None:
             if self._auditor.identity_method:
                 diagnosis.note_identity(self._auditor.identity_method)
             with Phase(phases.REPORT), suppress(KeyboardInterrupt):  # the result remains valid
-                diagnosis.conclude(self._system, self._reduction, self._budget.elapsed())
+                diagnosis.conclude(self._describe_so_far(states))
+
+    def _describe_so_far(self, states: int) -> SearchSoFar:
+        return SearchSoFar(self._system, self._request, self._reduction, states, self._budget.elapsed())
 
     def _report_progress(self, progress: Progress, counters: dict[str, int]) -> None:
         python = self._python_work
         seconds, in_python = self._budget.elapsed(), python.seconds
         slowest = format_slowest(python.costs, in_python) if is_mostly_python(in_python, seconds) else ""
         if (diagnosis := current_diagnosis.get()) is not None:
-            diagnosis.observe(self._system, self._reduction, seconds)
+            diagnosis.observe(self._describe_so_far(counters.get("states", 0)))
         of_walks = self._auto_walks.counters if self._auto_walks else {}
         progress(
             Counters({**counters, **of_walks, "python_calls": python.calls, "seconds": seconds}, slowest)

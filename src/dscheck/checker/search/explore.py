@@ -191,11 +191,13 @@ def explore(
     diagnosis = Diagnosis(is_requested=profile)
     with Phase(phases.OTHER) as whole, setting(current_diagnosis, diagnosis):
         result = _set_up_and_search(arguments)
+    lost_paths = diagnosis.list_lost(result.seconds, whole.seconds)
     return replace(
         result,
         phases=whole.seconds,
         audit_seconds=phases.select_audits(whole.seconds),
-        lost_paths=diagnosis.list_lost(result.seconds, whole.seconds),
+        lost_paths=lost_paths,
+        diagnosis_failure=diagnosis.failure,
     )
 
 

@@ -125,6 +125,8 @@ class SearchOutcome(ModelOutcome):
     """The CPU time of the call of `explore`, divided among its phases. It includes all threads."""
     lost_paths: tuple[LostPath, ...] = field(default=(), compare=False)
     """The optimisations that lines of the model have prevented, if the search was slow or is profiled."""
+    diagnosis_failure: str = field(default="", compare=False)
+    """The error that has ended the search for `lost_paths`, which is a bug of dscheck; otherwise empty."""
     shows_profile: bool = False
     """Whether the text and the JSON include `profile` and `phases`."""
     audit_is_complete: bool

@@ -9,6 +9,7 @@
     slicing.py             marks the steps that do not matter
     ordering.py            groups the steps by node
     evidence.py            builds the `Finding`
+    exception_origin.py    finds the line of an exception that a process has held over a pause
     explain.py             finds the expression that decides a property or a guard
     operands.py            selects the values to show with it
     scope.py, effects.py   evaluate those again, unless that has side effects

@@ -17,7 +17,7 @@ from dscheck.checker.traces.operands import MAX_LISTED_VALUES
 from dscheck.checker.traces.stopped_steps import explain_raised, explain_raising, list_disabled_steps
 from dscheck.checker.traces.trace import Step
 from dscheck.common.annotations import read_signature
-from dscheck.common.user_frames import frames_of, is_user_code, last_user_frame
+from dscheck.common.user_frames import SERVICES, frames_of, is_service_file, is_user_code, last_user_frame
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,12 +44,28 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
         occurrence = system.rerun(tree, state, picks)
         if (raised := occurrence.exception) is None:
             return Finding(kind, instance.label(), raising_method=instance.name)
-        finding = _explain_exception(instance, raised, explain_raising(system, tree, state, picks, raised))
+        if (original := _find_original(system, path, instance, raised)) is not None:
+            finding = _explain_exception(instance, original, ())
+        elif _is_reply(raised):
+            finding = _explain_exception(instance, raised, ())
+        else:
+            values = explain_raising(system, tree, state, picks, raised)
+            finding = _explain_exception(instance, raised, values)
         step = Step(
             occurrence.label, chosen=tuple(map(format_value, occurrence.chosen)), printed=occurrence.printed
         )
         return replace(finding, raising_step=step) if instance.kind in STEPS else finding
     return explain_state(system, instance, state)
+
+
+def _find_original(
+    system: System, path: Sequence[EngineStep], instance: Instance, raised: BaseException
+) -> BaseException | None:
+    if "processes" not in vars(instance.source):
+        return None
+    from dscheck.checker.traces.exception_origin import find_original  # it imports the translation
+
+    return find_original(system, path, instance, raised)
 
 
 def _explain_deadlock(system: System, state: State) -> Finding:
@@ -67,7 +83,7 @@ def _explain_deadlock(system: System, state: State) -> Finding:
 
 
 def _explain_exception(instance: Instance, raised: BaseException, reasons: tuple[Reason, ...]) -> Finding:
-    frame = last_user_frame(raised)
+    frame = _find_cause(raised)
     location = Location(frame.filename, frame.lineno) if frame and frame.lineno else None
     return Finding(
         "fault",
@@ -125,7 +141,7 @@ def explain_abstract_step(system: System, before: State, after: State) -> Reason
 
 def describe_failure(raised: BaseException) -> Failure:
     kind, error = type(raised).__name__, "".join(traceback.format_exception_only(raised)).strip()
-    frame = last_user_frame(raised)
+    frame = _find_cause(raised)
     if frame is None:
         return Failure(kind, error)
     frames = frames_of(raised)
@@ -136,6 +152,20 @@ def describe_failure(raised: BaseException) -> Failure:
         if outer.line and (outer.filename == frame.filename or is_user_code(outer.filename))
     }
     return Failure(kind, error, *_describe_frame(frame), callers=tuple(lines.values())[1:])
+
+
+def _is_reply(raised: BaseException) -> bool:
+    """Return whether it is an error that a service reports to its client, such as `UniqueViolation`."""
+    return type(raised).__module__.startswith(SERVICES)
+
+
+def _find_cause(raised: BaseException) -> traceback.FrameSummary | None:
+    """For the reply of a service, that is the client's call."""
+    if _is_reply(raised):
+        for frame in frames_of(raised):
+            if is_user_code(frame.filename) and not is_service_file(frame.filename):
+                return frame
+    return last_user_frame(raised)
 
 
 def _describe_frame(frame: traceback.FrameSummary) -> tuple[str, str]:

@@ -241,7 +241,7 @@ class Retraced:
         self._processes = set(map(str, system.model.layout.processes.places))
         """Their variables are not compared, since any edit above them changes their line numbers."""
         services = (node for node in system.model.layout.nodes if is_service_class(type(node)))
-        self._former_prefixes = () if trace.listings else tuple(f"{node}._" for node in services)
+        self._former_prefixes = () if trace.internal else tuple(f"{node}._" for node in services)
         """Nor are the private variables of services in a trace of release 0.8.0, which had others."""
         current = format_variables(system, start)
         for name, value in trace.start.items():

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FrameType, TracebackType
-from typing import TYPE_CHECKING, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
@@ -151,7 +151,7 @@ def _find_service(entries: Sequence[TracebackType]) -> Node | None:
         if not str(frame.f_globals.get("__name__")).startswith(SERVICES):
             return None
         if service := next(filter(is_service, frame.f_locals.values()), None):
-            return cast(Node, service)
+            return service
     return None
 
 

@@ -310,7 +310,8 @@ class Trace:
 
     def hide(self, names: Iterable[str]) -> Trace:
         """Return the trace without the changes of some variables in its reports; see `select_variables`."""
-        hidden = select_variables(names, [*self.start, *self.listings])
+        later = (change.name for step in self.steps for change in step.listings)
+        hidden = select_variables(names, [*self.start, *self.listings, *later])
         return replace(self, steps=tuple(replace(step, hidden=hidden) for step in self.steps))
 
     def states(self) -> Iterator[Mapping[str, str]]:

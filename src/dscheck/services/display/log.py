@@ -23,6 +23,7 @@ _STAGES: Final[dict[Stage | None, str]] = {
 
 
 class LogPresentation(Presentation):
+    sizes = "consumers, partitions or records"
     requirements: ClassVar = {
         "rebalance": "a consumer that joins or has left, and that the others of its group are in poll",
         "expel": "a running member of a group, and that its timeouts are not used up",

@@ -22,6 +22,7 @@ class _Message(NamedTuple):
 
 class QueuePresentation(Presentation):
     awaited = "a message from {node}"
+    sizes = "consumers or messages"
     requirements: ClassVar = {
         "time_out": "a message in flight at a consumer, and that its timeouts are not used up",
         "requeue": "a message in flight that no consumer holds",

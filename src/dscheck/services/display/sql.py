@@ -19,12 +19,14 @@ from dscheck.checker.notation.presentation import Presentation, find_process
 from dscheck.checker.notation.values import format_value
 from dscheck.services.display.sql_locks import describe_locks, describe_wait, format_key
 from dscheck.services.sql import Sql, _Client
-from dscheck.services.sql_engine import Connection, Key, Row, Versions, format_connection, list_rows
+from dscheck.services.sql_engine import Connection, Key, Row, Session, Versions, format_connection, list_rows
+from dscheck.services.sql_postgres import PostgresSession
 
 _TRANSACTIONS: Final = "transactions"
 
 
 class SqlPresentation(Presentation):
+    sizes = "concurrent transactions or rows"
     requirements: ClassVar = {
         "disconnect": "a connection whose client has crashed, or has abandoned it",
         "run_abandoned_statement": "a statement whose call was cancelled before it arrived",
@@ -54,9 +56,9 @@ class SqlPresentation(Presentation):
             f"{self._names[one.connection]} {text}" for one in sessions for text in self._describe(one)
         ]
 
-    def _describe(self, session: Any) -> Iterator[str]:
+    def _describe(self, session: Session) -> Iterator[str]:
         connection, statement = session.connection, session.statement
-        if getattr(session, "is_aborted", False):
+        if isinstance(session, PostgresSession) and session.is_aborted:
             yield "is in an aborted transaction"
         elif session.isolation and not (statement and statement.is_autocommit):
             yield f"is in a transaction at {session.isolation}"
@@ -72,7 +74,7 @@ class SqlPresentation(Presentation):
             yield f"is blocked in {statement}"
             yield self._waits[connection]
 
-    def _list_uncommitted(self, session: Any) -> list[str]:
+    def _list_uncommitted(self, session: Session) -> list[str]:
         writes, committed = session.writes | session.new_writes, self._committed
         changed = sorted(key for key, row in writes.items() if row != committed.get(key))
         return [_describe_write(key, committed.get(key), writes[key]) for key in changed]
@@ -95,7 +97,7 @@ class SqlPresentation(Presentation):
     def explain_wait(self) -> dict[str, list[str]]:
         return {_TRANSACTIONS: [f"{self._names[one]} {wait}" for one, wait in self._waits.items()]}
 
-    def _has_rolled_back(self, earlier: Self, session: Any) -> bool:
+    def _has_rolled_back(self, earlier: Self, session: Session) -> bool:
         """Return False if in doubt: a waiter may have overwritten what the session has committed."""
         later = self._sessions.get(session.connection)
         if later is not None and (later.writes or later.statement):
@@ -132,9 +134,10 @@ def _format_row(row: Row) -> str:
 
 def _describe_write(key: Key, old: Row | None, new: Row | None) -> str:
     if old is None or new is None:
-        row = new or old
+        change = "a delete from" if new is None else "an insert into"
+        row = old if new is None else new
         assert row is not None
-        return f"{'an insert into' if new else 'a delete from'} {key.table}: {_format_row(row)}"
+        return f"{change} {key.table}: {_format_row(row)}"
     before, after = ({name: format_value(value) for name, value in row} for row in (old, new))
     columns = (
         f"{name} {before.get(name, 'absent')} => {after.get(name, 'absent')}"

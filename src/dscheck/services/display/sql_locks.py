@@ -7,13 +7,23 @@ found again here, from the statement and the locks of the holder.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
 from dscheck.checker.notation.values import format_value
 from dscheck.services.sql_advisory import find_request, list_held_locks
-from dscheck.services.sql_engine import Connection, Engine, Key, Lock, Row, change_row, conflicts, get_key
-from dscheck.services.sql_innodb import InnoDbEngine
-from dscheck.services.sql_postgres import _WRITTEN as WRITTEN
+from dscheck.services.sql_engine import (
+    Connection,
+    Engine,
+    Key,
+    Lock,
+    Row,
+    Session,
+    change_row,
+    conflicts,
+    get_key,
+)
+from dscheck.services.sql_innodb import Gap, InnoDbSession
+from dscheck.services.sql_postgres import WRITTEN, PostgresSession
 
 _MODES: Final = {"UPDATE": "an exclusive lock", WRITTEN: "an exclusive lock", "SHARE": "a shared lock"}
 
@@ -25,13 +35,12 @@ def format_key(key: Key) -> str:
     return f"{key.table}({', '.join(columns)})"
 
 
-def describe_locks(session: Any) -> Iterator[str]:
+def describe_locks(session: Session) -> Iterator[str]:
     """Yield sentences without their subject."""
     yield from (f"holds {text}" for text in _group_locks(list_held_locks(session)))
-    possible = getattr(session, "possible_locks", frozenset()) - session.locks
-    yield from (f"may hold {text}" for text in _group_locks(possible))
-    gaps = session.list_gaps() if hasattr(session, "list_gaps") else ()
-    yield from dict.fromkeys(f"holds {_format_gap(gap)}" for gap in gaps)
+    if isinstance(session, InnoDbSession):
+        yield from (f"may hold {text}" for text in _group_locks(session.possible_locks - session.locks))
+        yield from dict.fromkeys(f"holds {_format_gap(gap)}" for gap in session.list_gaps())
 
 
 def _group_locks(locks: Iterable[Lock]) -> Iterator[str]:
@@ -41,7 +50,7 @@ def _group_locks(locks: Iterable[Lock]) -> Iterator[str]:
     return (f"{mode} on {', '.join(sorted(keys))}" for mode, keys in sorted(by_mode.items()))
 
 
-def _format_gap(gap: Any) -> str:
+def _format_gap(gap: Gap) -> str:
     terms = [f"{name}={format_value(value)}" for name, value in gap.condition.equal] if gap.condition else []
     if gap.condition and gap.condition.where:
         terms.append("...")
@@ -50,42 +59,44 @@ def _format_gap(gap: Any) -> str:
     return f"a gap lock in {gap.table}" + (f" where {' and '.join(terms)}" if terms else "")
 
 
-def describe_wait(engine: Engine, session: Any, names: Mapping[Connection, str]) -> str:
+def describe_wait(engine: Engine, session: Session, names: Mapping[Connection, str]) -> str:
     """Return a sentence without its subject, such as "waits for the lock on jobs(id=1), which w1 holds"."""
-    explain = _explain_innodb_wait if isinstance(engine, InnoDbEngine) else _explain_postgres_wait
-    if find_request(session):
-        explain = _explain_advisory_wait
     holders = (other for other in engine.sessions if other.connection in session.waits_for)
-    reasons = (explain(engine, session, holder, names[holder.connection]) for holder in holders)
+    reasons = (_explain_wait(engine, session, holder, names[holder.connection]) for holder in holders)
     return f"waits for {', and for '.join(reasons)}"
 
 
-def _explain_advisory_wait(_engine: Engine, session: Any, holder: Any, name: str) -> str:
-    lock = session.statement.request.lock
-    verb = "holds" if conflicts(lock, list_held_locks(holder)) else "has requested first"
-    return f"the lock on {format_key(lock.key)}, which {name} {verb}"
+def _explain_wait(engine: Engine, session: Session, holder: Session, name: str) -> str:
+    """`name` is that of the holder."""
+    if request := find_request(session):
+        verb = "holds" if conflicts(request.lock, list_held_locks(holder)) else "has requested first"
+        return f"the lock on {format_key(request.lock.key)}, which {name} {verb}"
+    if isinstance(session, InnoDbSession) and isinstance(holder, InnoDbSession):
+        return _explain_innodb_wait(session, holder, name)
+    assert isinstance(session, PostgresSession)
+    key = next(_find_postgres_keys(engine, session, holder), None)
+    lock = "a lock" if key is None else f"the lock on {format_key(key)}"
+    return f"{lock}, which {name} holds"
 
 
-def _explain_innodb_wait(_engine: Engine, session: Any, holder: Any, name: str) -> str:
+def _explain_innodb_wait(session: InnoDbSession, holder: InnoDbSession, name: str) -> str:
     if request := session.request:
         if conflicts(request, holder.locks | holder.possible_locks):
             return f"the lock on {format_key(request.key)}, which {name} holds"
         if holder.request and conflicts(request, frozenset([holder.request])):
             return f"the lock on {format_key(request.key)}, which {name} has requested first"
-    gaps = [gap for gap in holder.list_gaps() if gap.table == session.statement.table] or holder.list_gaps()
+    assert session.statement is not None
+    table = session.statement.table
+    gaps = [gap for gap in holder.list_gaps() if gap.table == table] or holder.list_gaps()
     if len(gaps) == 1:
         return f"{_format_gap(gaps[0])}, which {name} holds"
-    tables = " or ".join(dict.fromkeys(gap.table for gap in gaps)) or session.statement.table
+    tables = " or ".join(dict.fromkeys(gap.table for gap in gaps)) or table
     return f"a gap lock in {tables}, which {name} holds"
 
 
-def _explain_postgres_wait(engine: Engine, session: Any, holder: Any, name: str) -> str:
-    key = next(_find_postgres_keys(engine, session, holder), None)
-    return f"{f'the lock on {format_key(key)}' if key else 'a lock'}, which {name} holds"
-
-
-def _find_postgres_keys(engine: Engine, session: Any, holder: Any) -> Iterator[Key]:
+def _find_postgres_keys(engine: Engine, session: PostgresSession, holder: Session) -> Iterator[Key]:
     """Yield what the holder has locked, in the order in which the statement requests it."""
+    assert session.statement is not None
     statement, table = session.statement, session.statement.table
     locked_rows = {lock.key for lock in holder.locks if lock.mode != WRITTEN}
 

@@ -52,8 +52,13 @@ class Position(NamedTuple):
 UNNAMED: Final = Position(None)
 DONE: Final = Position("done", may_step=False)
 _WAITS_FOR_JOBS: Final = (
-    *("Queue.receive", "Consumer.poll", "Informer.wait_for_change"),
-    *(f"RedisLists.{name}" for name in ("blpop", "brpop", "blmove", "brpoplpush")),
+    "Queue.receive",
+    "Consumer.poll",
+    "Informer.wait_for_change",
+    "RedisLists.blpop",
+    "RedisLists.brpop",
+    "RedisLists.blmove",
+    "RedisLists.brpoplpush",
 )
 _DEEP_RECURSION: Final = 10
 
@@ -190,7 +195,9 @@ class Stack(NamedTuple):
         if self.running.is_cancelled:
             text = f"cancelled {text}"
         elif awaited:
-            options = [*(cls.__name__ for cls in awaited), *(["None"] if may_step else [])]
+            options = [cls.__name__ for cls in awaited]
+            if may_step:
+                options.append("None")
             text = f"waiting for {' | '.join(options)} {text}"
         elif self.request:
             text = f"calling {self.request} {text}"

@@ -25,6 +25,7 @@ from dscheck._engine import FIRST_MEMBER_LABEL
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.rules.instances import CONTINUATION, DERIVED, STEPS
 from dscheck.checker.rules.slot import Group, Slot
+from dscheck.common.user_frames import SERVICES
 
 if TYPE_CHECKING:
     from dscheck._engine import Path
@@ -310,12 +311,14 @@ def _is_eligible(instance: Instance, allows_all: bool) -> bool:
     Among faults, only duplication may do so, since it runs a handler. A handler of batches needs
     `allows_all`: each state that its footprints lack repeats the runs of all its batches. So does a process
     that makes remote calls: it is never compiled, and its direct run costs nearly as much as a tracked one.
+    A service's own step is seldom compiled either, and its direct runs would rule out symmetry reduction.
 
     The engine's own checks of symmetry may not run directly, nor may MONITORED properties, such as
     @linearizable.
     """
     processes = getattr(instance.source, "processes", ())
-    if instance.takes_batch or any(process.makes_calls for process in processes):
+    is_of_service = str(getattr(instance.source, "__module__", "")).startswith(SERVICES)
+    if instance.takes_batch or is_of_service or any(process.makes_calls for process in processes):
         return allows_all
     if instance.kind == "fault":
         return instance.name == "duplicate"

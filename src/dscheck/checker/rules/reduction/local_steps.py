@@ -15,8 +15,9 @@ first access that is not private. docs/design/model-checker.md#local-steps has t
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import cache
 from operator import countOf
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -59,6 +60,17 @@ class _Client(NamedTuple):
     caller: Caller
 
 
+@dataclass
+class Locality:
+    """Counts the footprints of local steps, and of the steps that a change to one line would make local."""
+
+    local: int = 0
+    by_mention: Counter[str] = field(default_factory=Counter)
+    """By the private variable of a service whose name is also in the model's code."""
+    by_dict: Counter[tuple[str, int]] = field(default_factory=Counter)
+    """By the line at which the process has paused with a dict whose order of keys is lost."""
+
+
 class LocalSteps:
     """Answers the engine's queries for the trees of local steps."""
 
@@ -75,6 +87,7 @@ class LocalSteps:
         self._crash_places = {*self._layout.up.values(), *self._layout.crash_counts.values()}
         """Without further crashes, only a restart changes one of these."""
         self._is_used_by_model = cache(Usage(self._layout).mentions)
+        self.locality = Locality()
 
     def learn(self, tree: int, state: list[int]) -> None:
         """Add the footprint of a tree in a state."""
@@ -111,8 +124,14 @@ class LocalSteps:
             path[label] = result
             if place in self._layout.up.values() and not read(place):  # the node may restart
                 return list(path.items()), DISABLED
-        is_local = self._has_local_effect(client, footprint, state)
-        return list(path.items()), footprint.leaf if is_local else DISABLED
+        if not self._has_local_effect(client, footprint, state):
+            return list(path.items()), DISABLED
+        # The audit of the order of keys may have to repeat such a run in all states, so these must be stored.
+        if footprint.has_met_order:
+            self.locality.by_dict.update(paused.list_lines()[:1])
+            return list(path.items()), DISABLED
+        self.locality.local += 1
+        return list(path.items()), footprint.leaf
 
     def _run(self, step: int, state: list[int]) -> tuple[Footprint, dict[int, Observation]]:
         """Return the first run of a step, and its observations by their numbers.
@@ -133,8 +152,7 @@ class LocalSteps:
 
     def _has_local_effect(self, client: _Client, footprint: Footprint, state: State) -> bool:
         writes, updates = footprint.effects
-        # The audit of the order of keys may have to repeat such a run in all states, so these must be stored.
-        if footprint.leaf < 0 or footprint.has_met_order or updates or not writes:
+        if footprint.leaf < 0 or updates or not writes:
             return False
         written = ((self._slots.all()[number], code) for number, code in writes)
         if not all(self._is_private(client, slot.place, slot.values[code]) for slot, code in written):
@@ -147,14 +165,19 @@ class LocalSteps:
         if place is client.place:
             return True
         is_private_access = getattr(place.owner, "_is_private_access", None)
-        if is_private_access is None or place.within is None or self._is_used_by_model(place.name):
+        if is_private_access is None or place.within is None:
             return False
         written = unpack(stored[0]) if stored and type(stored) is tuple else None
         is_alone = countOf(self._nodes.values(), client.caller.node) == 1
         access = Access(place.name, unpack(place.key), written, client.caller, is_alone)
-        with suppress(ModelError):  # a subclass has made a variable of a setting that the method reads
-            return bool(is_private_access(access))
-        return False
+        try:
+            is_private = bool(is_private_access(access))
+        except ModelError:  # a subclass has made a variable of a setting that the method reads
+            return False
+        if is_private and self._is_used_by_model(place.name):
+            self.locality.by_mention[place.name] += 1
+            return False
+        return is_private
 
 
 def _find_place(observation: Observation) -> Place | None:

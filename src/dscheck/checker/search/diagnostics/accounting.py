@@ -16,6 +16,7 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
 from dscheck.checker.rules.instances import UNFAIR
 from dscheck.checker.search.diagnostics.properties import NO_OPERATION
+from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import join_with_and
@@ -59,6 +60,7 @@ def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
     yield from describe_zero_budgets(model)
     yield from _describe_missing_faults(model)
     yield from describe_simplifications(model).assumptions
+    yield from (remark.text for remark in review_service_uses(model) if not remark.is_warning)
 
 
 def _describe_missing_faults(model: Model) -> Iterator[str]:

@@ -60,7 +60,10 @@ def format_slowest(costs: Sequence[MethodCost], python_seconds: float) -> str:
     for cost in costs[:_MAX_NAMED]:
         share = min(cost.seconds / python_seconds, 1.0)
         if not phrases:
-            location = f" at {_format_location(_find_cause(cost))}" if cost.file else ""
+            cause = _find_cause(cost)
+            location = (
+                f" at {_format_location(cause)}" if cost.file and not is_service_file(cause.file) else ""
+            )
             phrases.append(f"{cost.name} {share:.0%}{location}")
         elif share >= _MIN_SHARE:
             phrases.append(f"{cost.name} {share:.0%}")
@@ -123,7 +126,8 @@ def _format_seconds(seconds: float) -> str:
 
 def _find_cause(cost: MethodCost) -> MethodCost | Fallback:
     """Return what has the line that causes most of a method's runs in Python."""
-    return next((one for one in cost.fallbacks if one.runs > cost.tracked_runs), cost)
+    fallbacks = (one for one in cost.fallbacks if not is_service_file(one.file))
+    return next((one for one in fallbacks if one.runs > cost.tracked_runs), cost)
 
 
 def _format_location(cost: MethodCost | Fallback) -> str:

@@ -21,6 +21,7 @@ from dscheck.checker.search.lint.budgets import find_unused_budgets
 from dscheck.checker.search.lint.comparisons import Comparisons
 from dscheck.checker.search.lint.methods import Method, list_classes, list_methods, quote
 from dscheck.checker.search.lint.positions import find_unreached_positions
+from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.lint.sleeps import check_sleeps
 from dscheck.checker.search.lint.truth import check_conditions
 from dscheck.checker.search.lint.unstarted import check_unstarted
@@ -85,6 +86,7 @@ def find_mistakes_in_source(
         yield from check_cleanups(methods)
     yield from find_excluded_parameters(system.model)
     yield from describe_simplifications(system.model).warnings
+    yield from (remark.text for remark in review_service_uses(system.model) if remark.is_warning)
 
 
 def find_unstarted(model: Model) -> Iterator[str]:

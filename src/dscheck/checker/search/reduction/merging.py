@@ -20,6 +20,7 @@ from dscheck.common.options import OptionError
 if TYPE_CHECKING:
     from dscheck._engine import Report, Search
     from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.request import Request
 
@@ -62,8 +63,35 @@ def is_worth_merging(system: System, search: Search, report: Report) -> bool:
     return system.count_with_local_steps(sample) >= _MIN_SHARE * _SAMPLE_SIZE
 
 
+def find_only_obstacle(system: System, request: Request, states: int) -> Instance | None:
+    """Return a property of steps, if a search with so many states would try the merging without such."""
+    layout = system.model.layout
+    is_due = request.merge_steps == "auto" and states >= AUTO_THRESHOLD_STATES and not system.has_symmetry
+    if not is_due or not layout.remote_nodes or _find_other_obstacle(system, request):
+        return None
+    return _find_step_property(system)
+
+
 def _find_obstacle(system: System, request: Request) -> str:
     """Return what rules out the merging; empty if nothing does."""
+    if obstacle := _find_other_obstacle(system, request):
+        return obstacle
+    if (instance := _find_step_property(system)) is None:
+        return ""
+    if instance.formula is not None:
+        return f"the test of a step in {instance.name}"
+    return f"@{instance.kind} {instance.name}"
+
+
+def _find_step_property(system: System) -> Instance | None:
+    for instance in system.instances:
+        atoms = () if instance.formula is None else instance.formula.atoms()
+        if instance.kind in ("every_step", "refines") or any(isinstance(one, StepTest) for one in atoms):
+            return instance
+    return None
+
+
+def _find_other_obstacle(system: System, request: Request) -> str:
     for name in _OPTIONS:
         if (value := getattr(request, name)) is not None and value is not False:
             return format_option(name)
@@ -73,13 +101,6 @@ def _find_obstacle(system: System, request: Request) -> str:
         return "a model without a @process"
     if system.model.declared(VIEW):
         return "a @view"
-    for instance in system.instances:
-        if instance.kind in ("every_step", "refines"):
-            return f"@{instance.kind} {instance.name}"
-        if instance.formula is not None and any(
-            isinstance(one, StepTest) for one in instance.formula.atoms()
-        ):
-            return f"the test of a step in {instance.name}"
     if _may_assign_crashes(system.model.layout):
         return f"an assignment to `{system.model.layout.budgets['crash']}`"
     return ""

@@ -26,6 +26,7 @@ from dscheck.checker.search.reports.headline import (
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.report.tree import Fact, Row
+from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 
 
@@ -171,7 +172,11 @@ def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str
     if stats.classes:
         nodes = " and of ".join(map(", ".join, stats.classes))
         yield "visited", f"{stats.visited:,} {qualifier}; the others differ only by a renaming of {nodes}"
-    yield from (("symmetry", reason) for reason in stats.refused)
+    for reason in stats.refused:
+        if stats.classes:
+            yield "symmetry", f"other nodes are searched separately, since {reason}"
+        else:
+            yield "symmetry", f"not used, which affects only the speed: {reason}"
 
 
 def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, str]]:
@@ -193,7 +198,12 @@ def _format_cost(result: SearchOutcome, verbose: bool) -> Iterator[tuple[str, st
 
 
 def format_lost_paths(result: SearchOutcome) -> Iterator[tuple[str, str]]:
-    return (("slow at", str(lost)) for lost in result.lost_paths)
+    yield from (("slow at", str(lost)) for lost in result.lost_paths)
+    if failure := escape_unprintable(result.diagnosis_failure):
+        yield (
+            "note",
+            f"the search for slow lines failed with {failure}; this bug of dscheck affects no verdict",
+        )
 
 
 def _format_acceptance(result: SearchOutcome) -> str:

@@ -39,6 +39,7 @@ from dscheck.checker.notation.processes.positions import Nested, Running, is_sho
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
+from dscheck.common.user_frames import SERVICES
 
 _REUSED: Final = "cannot reuse already awaited coroutine"
 
@@ -212,11 +213,16 @@ def _copy_awaitable(value: Any) -> Copyable:
         refuse("a real asyncio.Future")
     if not inspect.isfunction(getattr(cls, "__await__", None)):
         # Python's TypeError would be taken for a failure of the service, and handled.
-        raise ModelError(
-            f"a process cannot await {with_article(cls.__name__)}; define the function that returns it with "
-            "`async def`"
-        )
+        raise ModelError(f"a process cannot await {with_article(cls.__name__)}; {_advise_on_await(cls)}")
     return _copy_awaitable(cls.__await__(value))
+
+
+def _advise_on_await(cls: type) -> str:
+    if hasattr(cls, "__aenter__"):
+        return "remove `await`, or write `async with` instead"
+    if cls.__module__.startswith(SERVICES):
+        return "remove `await`, since this call takes no step"
+    return "remove `await`, or define the function that returns it with `async def`"
 
 
 def start_awaitable(value: Any, *, is_whole_process: bool = False) -> Copyable:

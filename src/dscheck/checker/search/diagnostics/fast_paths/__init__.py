@@ -11,5 +11,6 @@ no warning. It is reported only for a search that is slow by the clock, or with 
     evidence.py       what earlier searches of the same call have shown
     whole_search.py   finds the losses that affect all methods, or multiply the states
     methods.py        finds the losses of one costly method
+    services.py       finds the services that cost most runs, and the steps that are not merged
     lines.py          finds the lines in the source
 """

@@ -5,22 +5,23 @@ The code that finds them is imported only for a slow or profiled search.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules import phases
-from dscheck.checker.search.diagnostics.fast_paths.evidence import Evidence, Line, OpenOrder
+from dscheck.checker.search.diagnostics.fast_paths.evidence import Evidence, Line, OpenOrder, SearchSoFar
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import LostPath
 from dscheck.common.lazy import LazyModule
 from dscheck.common.phases import list_running_phases
+from dscheck.common.user_frames import frames_of
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.fast_paths import whole_search
-    from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 else:
     whole_search = LazyModule("dscheck.checker.search.diagnostics.fast_paths.whole_search")
 
@@ -39,6 +40,8 @@ _MAX_REPORTED: Final = 3
 class Diagnosis:
     is_requested: bool
     """Whether the losses are reported however short the search is."""
+    failure: str = ""
+    """The first exception of this package, with its line. It is reported, but ends no search."""
     _evidence: Evidence = field(default_factory=Evidence)
     _found: Sequence[LostPath] = ()
     _due: float = _FIRST_SECONDS
@@ -51,28 +54,32 @@ class Diagnosis:
         """Note that the next search will have no direct runs, since this method applies `is`."""
         self._evidence.identity_method = method
 
-    def observe(self, system: System, reduction: SymmetryReduction, seconds: float) -> None:
+    def observe(self, search: SearchSoFar) -> None:
         """Examine a running search, if that is due."""
-        if seconds >= self._due and _is_main_search():
-            self._due = _GROWTH * seconds
-            self._examine(system, reduction, seconds)
+        if search.seconds >= self._due and _is_main_search():
+            self._due = _GROWTH * search.seconds
+            self._examine(search)
 
-    def conclude(self, system: System, reduction: SymmetryReduction, seconds: float) -> None:
+    def conclude(self, search: SearchSoFar) -> None:
         """Examine a search that has ended."""
         if not _is_main_search():
             return
-        if (audit := system.dict_order_audit).open_labels:
+        if (audit := search.system.dict_order_audit).open_labels:
             self._evidence.open_order = OpenOrder(audit.open_labels, sorted(audit.listing_lines))
-        if self.is_requested or seconds >= _FIRST_SECONDS:
-            self._examine(system, reduction, seconds)
+        if self.is_requested or search.seconds >= _FIRST_SECONDS:
+            self._examine(search)
 
-    def _examine(self, system: System, reduction: SymmetryReduction, seconds: float) -> None:
+    def _examine(self, search: SearchSoFar) -> None:
+        with self._noting_failure():
+            self._found = whole_search.find_lost_paths(search, self._evidence)
+
+    @contextmanager
+    def _noting_failure(self) -> Iterator[None]:
         try:
-            self._found = whole_search.find_lost_paths(system, reduction, self._evidence, seconds)
-        except Exception:
-            # This depends on the clock, so an error in it must not end a search that has not asked for it.
-            if self.is_requested:
-                raise
+            yield
+        except Exception as error:
+            frame = frames_of(error)[0]
+            self.failure = self.failure or f"{error!r} at {PurePath(frame.filename).name}:{frame.lineno}"
 
     def describe_progress(self, seconds: float, activity: str) -> str:
         """Return the line and the remedy of the greatest loss so far; empty if there is none to report."""
@@ -91,7 +98,8 @@ class Diagnosis:
     def _select(self, *, is_order_costly: bool) -> tuple[LostPath, ...]:
         found = list(self._found)
         if is_order_costly and self._evidence.open_order is not None:
-            found[:0] = whole_search.explain_open_order(self._evidence.open_order)
+            with self._noting_failure():
+                found[:0] = whole_search.explain_open_order(self._evidence.open_order)
         by_line: dict[Line, LostPath] = {}
         for lost in found:
             by_line.setdefault((lost.file, lost.line), lost)

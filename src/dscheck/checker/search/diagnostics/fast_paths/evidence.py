@@ -5,13 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from traceback import walk_tb
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision
-from dscheck.common.user_frames import is_user_code
+from dscheck.common.user_frames import is_service_file, is_user_code
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.reduction.symmetry import SymmetryReduction
+    from dscheck.checker.search.request import Request
 
 Line = tuple[str, int]
 """A file, and the number of a line."""
+
+
+class SearchSoFar(NamedTuple):
+    """A search that is running, or has ended."""
+
+    system: System
+    request: Request
+    reduction: SymmetryReduction
+    states: int
+    seconds: float
+    """The time of the whole call."""
 
 
 class Restart(NamedTuple):
@@ -47,5 +63,6 @@ class Evidence:
 
 def _list_user_lines(error: BaseException) -> Iterator[Line]:
     for frame, line in walk_tb(error.__traceback__):
-        if is_user_code(frame.f_code.co_filename):
-            yield frame.f_code.co_filename, line
+        file = frame.f_code.co_filename
+        if is_user_code(file) and not is_service_file(file):
+            yield file, line

@@ -81,6 +81,14 @@ def list_nodes_at(line: Line) -> Iterator[ast.AST]:
 # -- tests of nodes
 
 
+def has_name(node: ast.AST, name: str) -> bool:
+    """Return whether it is an attribute, a variable or a string with this name."""
+    match node:
+        case ast.Attribute(attr=found) | ast.Name(found) | ast.Constant(found):
+            return found == name
+    return False
+
+
 def calls(node: ast.AST, names: Container[str]) -> bool:
     match node:
         case ast.Call(ast.Name(name) | ast.Attribute(attr=name)):
@@ -126,6 +134,16 @@ def stores_reference(node: ast.AST, variables: Container[str]) -> bool:
         case ast.Call(args=arguments) if _calls_impure_method(node, variables):
             stored = arguments[-1:]
     return any(isinstance(value, ast.Name | ast.Attribute | ast.Subscript) for value in stored)
+
+
+def holds_in_pause(node: ast.AST, variables: Container[str]) -> bool:
+    """Return whether it is such as `self.seen.add(await ...)`, or gives a variable a local name."""
+    match node:
+        case ast.Call(ast.Attribute(holder)) | ast.AugAssign(holder) if mentions(holder, variables):
+            return any(isinstance(part, ast.Await | ast.Yield | ast.YieldFrom) for part in ast.walk(node))
+        case ast.Assign([ast.Name()], ast.Attribute(attr=name)):
+            return name in variables
+    return False
 
 
 def changes_keys(node: ast.AST, variable: str) -> bool:

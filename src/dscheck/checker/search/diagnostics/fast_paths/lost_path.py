@@ -24,6 +24,9 @@ class FastPath(StrEnum):
     UNORDERED_STATES = "states without key order"
     UNSHARED_STATES = "states without sharing"
     SYMMETRY = "symmetry"
+    MERGED_STEPS = "merged steps"
+    SERVICE_FOOTPRINTS = "footprints of a service"
+    """A service has so few states that the runs of its calls and steps are reused."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ from dscheck.checker.rules.slot import Group, Slot
 from dscheck.checker.search.diagnostics.fast_paths import lines
 from dscheck.checker.search.diagnostics.fast_paths.evidence import Line, Restart
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import FastPath, LostPath
+from dscheck.checker.search.diagnostics.fast_paths.services import is_private_to_service
 from dscheck.common.formatting import shorten
 
 if TYPE_CHECKING:
@@ -65,7 +66,8 @@ class MethodDiagnosis:
     def explain(self) -> Iterator[LostPath]:
         if not self._is_costly:
             return
-        if read := self._find_costliest_read():
+        read = self._find_costliest_read()
+        if read is not None and not is_private_to_service(read.place):
             if read.place.name in variables_of(type(read.place.owner)):  # and not the network, for example
                 yield from self._explain_whole_container(read)
                 yield from self._explain_whole_value(read)
@@ -194,11 +196,8 @@ class MethodDiagnosis:
         is_possible = (
             system.may_narrow and self._instance.kind == "action" and isinstance(read.subject, Group)
         )
-        if (
-            not is_possible
-            or self._name in system.member_methods
-            or "processes" in vars(self._instance.source)
-        ):
+        is_process = "processes" in vars(self._instance.source)
+        if not is_possible or is_process or self._name in system.member_methods:
             return
         nodes = list(lines.list_nodes_at(read.line))
         is_chosen = any(lines.calls(node, ("choose",)) for node in nodes)

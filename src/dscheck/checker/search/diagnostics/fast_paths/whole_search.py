@@ -7,33 +7,36 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.processes.registry import hide_frames
 from dscheck.checker.notation.run import Collection, Place, name_holder
 from dscheck.checker.rules.profiler import list_costs
-from dscheck.checker.search.diagnostics.fast_paths import lines
+from dscheck.checker.search.diagnostics.fast_paths import lines, services
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import FastPath, LostPath
 from dscheck.checker.search.diagnostics.fast_paths.methods import MethodDiagnosis
 from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
-    from dscheck.checker.search.diagnostics.fast_paths.evidence import Evidence, OpenOrder
+    from dscheck.checker.search.diagnostics.fast_paths.evidence import Evidence, OpenOrder, SearchSoFar
     from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 
 
-def find_lost_paths(
-    system: System, reduction: SymmetryReduction, evidence: Evidence, seconds: float
-) -> list[LostPath]:
-    """Return the losses that have plausibly cost a part of these `seconds`, the greatest first."""
-    found = list(_explain_ordered_states(system, evidence))
-    costs = list_costs([("", system.profiler)])
-    methods = [MethodDiagnosis(system, cost, seconds, evidence.restarts) for cost in costs]
+def find_lost_paths(search: SearchSoFar, evidence: Evidence) -> list[LostPath]:
+    """Return the losses that have plausibly cost a part of the search's time, the greatest first."""
+    system = search.system
+    found = [*_explain_ordered_states(system, evidence), *services.explain_unmerged_steps(search)]
+    names = {instance.name for instance in system.instances}  # the other costs are those of updates
+    costs = [cost for cost in list_costs([("", system.profiler)]) if cost.name in names]
+    methods = [MethodDiagnosis(system, cost, search.seconds, evidence.restarts) for cost in costs]
     if any(method.is_slow_in_python for method in methods):
         found += _explain_sharing(system)
         if not system.has_symmetry:
             found += _explain_tracked_runs(system, evidence)
     for method in methods:
         found += method.explain()
-    found += _explain_asymmetry(system, reduction)
+    found += _explain_asymmetry(system, search.reduction)
+    slow = [cost for cost, method in zip(costs, methods, strict=True) if method.is_slow_in_python]
+    found += services.explain_costly_services(system, slow)
     return [lost for lost in found if lines.is_editable((lost.file, lost.line))]
 
 
@@ -73,7 +76,18 @@ def _explain_sharing(system: System) -> Iterator[LostPath]:
     labels = (".".join(site.partition("[")[0].split(".")[:2]) for site in (first, second))
     variables = sorted({names[label] for label in labels if label in names})
     functions = lines.list_functions(system)
-    if line := lines.find_line(functions, partial(lines.stores_reference, variables=variables)):
+    is_in_local = any(hide_frames(site) != site for site in (first, second))
+    if is_in_local and (
+        line := lines.find_line(functions, partial(lines.holds_in_pause, variables=variables))
+    ):
+        yield LostPath(
+            FastPath.UNSHARED_STATES,
+            *line,
+            f"a process holds {join_with_and(variables)} while it pauses, so all methods run in Python and "
+            "read whole variables",
+            f"finish the call in a statement of its own, and name {join_with_and(variables)} only after it",
+        )
+    elif line := lines.find_line(functions, partial(lines.stores_reference, variables=variables)):
         yield LostPath(
             FastPath.UNSHARED_STATES,
             *line,

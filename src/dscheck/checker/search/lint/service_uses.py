@@ -1,0 +1,133 @@
+"""Uses of a service with which a search checks less than it seems to.
+
+    if not self.db.rows("locks"):               in a process, this takes no step and ignores isolation
+    consumer = self.kafka.subscribe("billing")  by default, it skips the records that exist
+
+An *inspection* is a member that shows a service's state to properties. A service lists them, each with what a
+process does instead, and may define a method that reviews the calls in the model's source:
+
+    _dscheck_inspections = {"rows": "await its select(...)"}
+
+    def _review_call(self, method: str, keywords: Collection[str], usage: Usage) -> Remark | None
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Container, Iterator, Sequence
+from inspect import getattr_static, unwrap
+from types import FunctionType
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.marks import list_remote_methods
+from dscheck.checker.notation.presentation import is_service
+from dscheck.checker.notation.usage import Remark, Usage, list_distinct_starts, reading_start
+from dscheck.checker.search.lint.methods import Method, list_methods, quote
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.notation.nodes import Node
+
+_INSPECTIONS: Final = "_dscheck_inspections"
+
+
+def review_service_uses(model: Model) -> list[Remark]:
+    services = list(filter(is_service, model.layout.nodes))
+    if not services or not model.layout.processes:
+        return []
+    methods = list_methods(model)
+    remarks: list[Remark] = []
+    for method in _select_process_code(model, methods):
+        remarks += _find_inspections(method, services, methods)
+        remarks += _review_calls(method, services, methods)
+    return list(dict.fromkeys(remarks))
+
+
+def _select_process_code(model: Model, methods: Sequence[Method]) -> list[Method]:
+    """Return the processes and the helpers that they name, without the code that a service runs itself."""
+    processes = {unwrap(process.function) for process in model.layout.processes}
+    of_clients = [method for method in methods if not _runs_at_service(method, processes)]
+    selected = [method for method in of_clients if method.function in processes]
+    helpers = [method for method in of_clients if not method.kind]
+    for method in selected:  # the list grows
+        names = {node.id for node in method.syntax_nodes if isinstance(node, ast.Name)}
+        names |= {node.attr for node in method.syntax_nodes if isinstance(node, ast.Attribute)}
+        selected += [one for one in helpers if one.node.name in names and one not in selected]
+    return selected
+
+
+def _runs_at_service(method: Method, processes: Container[object]) -> bool:
+    """Return whether it is a process or a @remote method of the user's subclass of a service."""
+    if not hasattr(method.cls, _INSPECTIONS):
+        return False
+    is_remote = method.node.name in {one.__name__ for one in list_remote_methods(method.cls)}
+    return is_remote or method.function in processes
+
+
+def _find_inspections(
+    method: Method, services: Sequence[Node], methods: Sequence[Method]
+) -> Iterator[Remark]:
+    """An assertion or a print changes no run. A guard usually stands for a loop that polls."""
+    observing = _list_parts(method, "print") | {
+        part for node in method.syntax_nodes if isinstance(node, ast.Assert) for part in ast.walk(node)
+    }
+    in_guards = _list_parts(method, "require")
+    for node in method.syntax_nodes:
+        if not isinstance(node, ast.Attribute) or node in observing:
+            continue
+        declaring = [one for one in services if node.attr in getattr(one, _INSPECTIONS, ())]
+        for service in _select_owners(method, node, declaring, methods)[:1]:
+            remedy = getattr(service, _INSPECTIONS)[node.attr]
+            if node in in_guards:
+                text = f"{quote(node)} shows the current state, without a call (or {remedy} in a loop)"
+            else:
+                text = (
+                    f"{quote(node)} is for properties: in a process it takes no step, and has no isolation "
+                    f"or faults, which may hide a race; {remedy} instead"
+                )
+            yield Remark(method.warn(node, text), is_warning=node not in in_guards)
+
+
+def _list_parts(method: Method, function: str) -> set[ast.AST]:
+    """Return the syntax nodes in all calls of a function."""
+    calls = (node for node in method.syntax_nodes if isinstance(node, ast.Call))
+    named = (call for call in calls if isinstance(call.func, ast.Name) and call.func.id == function)
+    return {part for call in named for part in ast.walk(call)}
+
+
+def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Method]) -> Iterator[Remark]:
+    reviewing = [service for service in services if hasattr(service, "_review_call")]
+    for call in method.syntax_nodes:
+        if not (isinstance(call, ast.Call) and isinstance(call.func, ast.Attribute)):
+            continue
+        keywords = [keyword.arg for keyword in call.keywords if keyword.arg]
+        if len(keywords) < len(call.keywords):  # `**options` may pass anything
+            continue
+        having = [service for service in reviewing if hasattr(type(service), call.func.attr)]
+        for service in _select_owners(method, call.func, having, methods):
+            usage = Usage(service.layout)
+            for start in list_distinct_starts(service.layout, service):
+                with reading_start(method.model, start):
+                    remark = service._review_call(call.func.attr, keywords, usage)  # type: ignore[attr-defined]
+                if remark is not None:
+                    yield remark._replace(text=method.warn(call, remark.text))
+
+
+def _select_owners(
+    method: Method, node: ast.Attribute, services: Sequence[Node], methods: Sequence[Method]
+) -> list[Node]:
+    """Return those of these services that may stand before the dot.
+
+    Without a known class, as for a helper's parameter, any service may, if it is a method that the user's
+    classes lack. An attribute such as `data` is too common for that, and needs a name that holds a service.
+    """
+    if not services:
+        return []
+    name = ast.unparse(node.value).rpartition(".")[2]
+    holders = (method.model, *method.model.layout.nodes)
+    named = [one for one in services if any(vars(holder).get(name) is one for holder in holders)]
+    if classes := method.list_owner_classes(node):
+        return [service for service in named or services if type(service) in classes]
+    if any(other.node.name == node.attr for other in methods):
+        return named
+    return named or [one for one in services if type(getattr_static(type(one), node.attr)) is FunctionType]

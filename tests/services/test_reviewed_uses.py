@@ -1,0 +1,168 @@
+"""A pass names the lines at which a model gets less from a service than it seems to."""
+
+import re
+
+import pytest
+
+from dscheck import Model, ModelError, Node, Verdict, always, explore, process, remote, require, var
+from dscheck.services import Kafka, Postgres, Queue, Redis
+
+pytestmark = pytest.mark.slow
+
+
+class Scripted(Redis):
+    @remote
+    def count(self):
+        return self._count_keys() + len(self.elements("jobs"))
+
+    @process
+    def evict(self):
+        yield
+        self.data.clear()
+
+    def _count_keys(self):
+        return len(self.data)
+
+
+class Worker(Node):
+    data: int = var(0)
+
+
+class Base(Model):
+    seen: int = var(0)
+
+    def setup(self):
+        [self.db] = self.make(Postgres, 1, "db")
+        [self.redis] = self.make(Scripted, 1, "redis")
+        [self.queue] = self.make(Queue, 1, "queue")
+        [self.kafka] = self.make(Kafka, 1, "kafka")
+        self.db.create_table("t")
+        self.make(Worker, 1, "w")
+
+    @always
+    def is_small(self):
+        return self.seen + self.count_for_property() < 5
+
+    def count_for_property(self):
+        return len(self.db.rows("t"))
+
+
+def count_rows(database):
+    return len(database.rows("t"))
+
+
+def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
+    class Inspects(Base):
+        @process
+        async def run(self, w: Worker):
+            self.seen = len(self.db.rows("t"))
+            self.seen += len(self.redis.elements("jobs"))
+            self.seen += len(self.redis.data)
+            self.seen += len(self.queue.ready)
+            self.seen += self.kafka.lag("g")
+            self.seen += count_rows(self.db)
+            await self.db.select("t")
+
+    result = explore(Inspects())
+    assert result.verdict is Verdict.HOLDS
+    pattern = r"\w+ \(test_reviewed_uses.py, line \d+\): `(.*)` is for properties: .*; await (.*) instead"
+    assert dict(re.fullmatch(pattern, warning).groups() for warning in result.mistakes) == {
+        "self.db.rows": "its select(...)",
+        "self.redis.elements": "its lrange(...)",
+        "self.redis.data": "its get(...) or put(...)",
+        "self.queue.ready": "its receive(wait=False)",
+        "self.kafka.lag": "a @remote method of a subclass",
+        "database.rows": "its select(...)",
+    }
+    assert explore(Inspects(), strict=True).verdict is Verdict.UNDECIDED
+
+
+def test_properties_scripts_assertions_and_namesakes_get_none():
+    class Observes(Base):
+        @process
+        async def run(self, w: Worker):
+            self.seen = await self.redis.count() + w.data
+            assert not self.db.rows("t")
+            print(self.queue.messages)
+
+    result = explore(Observes())
+    assert result.mistakes == ()
+    assert not any("test_reviewed_uses.py" in text for text in result.account.assumptions)
+
+
+def test_an_inspection_in_a_guard_is_an_assumption():
+    class Waits(Base):
+        @process
+        async def run(self, w: Worker):
+            require(not self.db.rows("t"))
+            self.seen = len(await self.db.select("t"))
+
+    result = explore(Waits())
+    assert result.mistakes == ()
+    assert any("`self.db.rows` shows the current state" in text for text in result.account.assumptions)
+
+
+class Consumes(Base):
+    @process
+    async def run(self, w: Worker):
+        consumer = self.kafka.subscribe("g")
+        while True:
+            records = await consumer.poll()
+            self.seen = 9 * len(records)
+
+
+class HasRecords(Consumes):
+    def setup(self):
+        super().setup()
+        self.kafka.append("a")
+
+
+def test_a_consumer_that_never_reads_the_records_of_setup_gets_a_warning():
+    class FromStart(HasRecords):
+        @process
+        async def run(self, w: Worker):
+            records = await self.kafka.subscribe("g", auto_offset_reset="earliest").poll()
+            self.seen = 9 * len(records)
+
+    result = explore(HasRecords())
+    assert result.verdict is Verdict.HOLDS
+    [warning] = [text for text in result.mistakes if "never reads the records of setup" in text]
+    assert re.match(r'run \(test_reviewed_uses.py, line \d+\): .*auto_offset_reset="earliest"', warning)
+    assert explore(FromStart()).verdict is Verdict.VIOLATED
+
+
+def test_the_default_offset_is_an_assumption_unless_it_is_explicit():
+    class Explicit(HasRecords):
+        @process
+        async def run(self, w: Worker):
+            await self.kafka.subscribe("g", auto_offset_reset="latest").poll(wait=False)
+
+    assert any("may skip the records" in text for text in explore(Consumes()).account.assumptions)
+    assert "auto_offset_reset" not in str(explore(Explicit()))
+
+
+def test_a_timeout_is_not_taken_for_the_size_of_a_batch():
+    class Polls(Base):
+        @process
+        async def run(self):
+            await self.kafka.subscribe("g").poll(1.0)
+
+    with pytest.raises(ModelError, match=r"max_records is 1.0; .* write poll\(wait=False\)"):
+        explore(Polls())
+
+
+def test_the_advice_for_a_needless_await_is_to_remove_it():
+    class Connects(Base):
+        @process
+        async def run(self):
+            await self.db.connect()
+
+    class Subscribes(Base):
+        @process
+        async def run(self):
+            await self.kafka.subscribe("g")
+
+    with pytest.raises(ModelError, match="remove `await`, or write `async with` instead"):
+        explore(Connects())
+    with pytest.raises(ModelError, match="remove `await`, since this call takes no step"):
+        explore(Subscribes())
