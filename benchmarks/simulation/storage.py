@@ -31,7 +31,7 @@ class Engine(NamedTuple):
 
 
 ENGINES: Final = {
-    "sqlite-journal": Engine(("sqlite.c", "-lsqlite3"), "DELETE/FULL", "DELETE/OFF"),
+    "sqlite-journal": Engine(("sqlite.c", "-lsqlite3"), "DELETE/EXTRA", "DELETE/FULL"),
     "sqlite-wal": Engine(("sqlite.c", "-lsqlite3"), "WAL/FULL", "WAL/NORMAL"),
     "lmdb": Engine(("lmdb.c", "-llmdb"), "default", "NOSYNC"),
     "lmdb-writemap": Engine(("lmdb.c", "-llmdb"), "WRITEMAP", "WRITEMAP/MAPASYNC"),

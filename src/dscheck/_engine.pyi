@@ -1703,6 +1703,10 @@ class Supervisor:
         """Return the folders that the overlay has refused to rename."""
     def fill_disk(self, has_last_block: bool) -> None:
         """Fail the calls that need space from now on. With `has_last_block`, the first may be cut short."""
+    def count_fallible_syncs(self) -> int:
+        """Return how many syncs of a watched program have had blocks to write."""
+    def fail_sync(self, number: int) -> None:
+        """Make one of the syncs fail that `count_fallible_syncs` counts. The first has the number 1."""
     def watch_stdout(self) -> None:
         """End a turn after each write to standard output, and mark it in the log, until the next `start`."""
     def has_threads(self) -> bool: ...

@@ -14,7 +14,7 @@ use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
 use dscheck_supervisor::{
-    self as supervisor, FailedCall, JournalEntry, Overlay, Rules, Stall, StallPoint, Unsynced, isolation,
+    self as supervisor, FailedCall, Overlay, Rules, Stall, StallPoint, Unsynced, isolation,
 };
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList};
@@ -52,6 +52,7 @@ impl Supervisor {
             reports_syncs: read("reports_syncs")?,
             reports_file_changes: read("reports_file_changes")?,
             loses_appended_data: read("loses_appended_data")?,
+            limits_syncs: read("limits_syncs")?,
             fixes_imports: read("fixes_imports")?,
             hides_host: read("hides_host")?,
             fixes_host_files: read("fixes_host_files")?,
@@ -123,8 +124,16 @@ impl Supervisor {
         self.0.fill_disk(has_last_block);
     }
 
-    fn watch_stdout(&mut self) {
-        self.0.watch_stdout();
+    fn fail_sync(&mut self, number: usize) {
+        self.0.fail_sync(number);
+    }
+
+    fn count_fallible_syncs(&self) -> usize {
+        self.0.file_uses.fallible_syncs
+    }
+
+    fn watch_stdout(&mut self) -> PyResult<()> {
+        Ok(self.0.watch_stdout()?)
     }
 
     fn has_threads(&self) -> bool {
@@ -142,12 +151,15 @@ impl Supervisor {
     /// Returns the journal and the files, in the layouts of `simulation/crash/power_losses.py`.
     fn describe_unsynced<'py>(&mut self, py: Python<'py>) -> PyResult<[Bound<'py, PyList>; 2]> {
         let Unsynced { journal, files } = self.0.describe_unsynced()?;
-        let journal = journal.into_iter().map(|entry| match entry {
-            JournalEntry::Creation(path) => (vec![path], None),
-            JournalEntry::Rename { from, to, replaced } => (vec![from, to], replaced),
-            JournalEntry::Resize => (Vec::new(), None),
+        let journal = journal.into_iter().map(|entry| {
+            (entry.kind, entry.paths, entry.former.map(|former| (former.mode, former.target, former.file)))
         });
-        let files = files.into_iter().map(|file| (file.names, file.durable, file.torn, file.zeroed));
+        let files = files.into_iter().map(|file| {
+            let variants = file.variants.into_iter();
+            let variants =
+                variants.map(|one| (one.damage, one.prefixes.start, one.prefixes.end, one.content));
+            (file.names, variants.collect::<Vec<_>>(), file.contents, file.is_sampled)
+        });
         Ok([PyList::new(py, journal)?, PyList::new(py, files)?])
     }
 

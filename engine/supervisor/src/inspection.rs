@@ -12,6 +12,8 @@ use super::{Overlay, Supervisor};
 pub struct FileUses {
     /// The call and the path of the sync in the last notice. The path is empty if the call has none.
     pub last_sync: (&'static str, String),
+    /// How many syncs in the tested folder had blocks to write, and so could have failed.
+    pub fallible_syncs: usize,
     /// The files of the disk that were mapped for writing, and so can change without a notice.
     pub mapped: BTreeSet<String>,
     /// The folders that the overlay has refused to rename.
@@ -30,12 +32,15 @@ impl Supervisor {
 
     /// Describes what a power loss could do to the working folder now.
     pub fn describe_unsynced(&mut self) -> io::Result<Unsynced> {
-        self.disk.describe_unsynced(&std::env::current_dir()?, &mut self.caveats.spared_files)
+        self.disk.describe_unsynced(&mut self.caveats.spared_files)
     }
 
-    /// Ends a turn after each write to standard output, and marks it in the log, until the next `start`.
-    pub fn watch_stdout(&mut self) {
+    /// Ends a turn after each write to standard output, and marks it in the log, until the next `start`. From
+    /// now on, the disk follows only the working folder.
+    pub fn watch_stdout(&mut self) -> io::Result<()> {
         self.streams.watches_stdout = true;
+        self.disk.tested_folder = Some(std::env::current_dir()?);
+        Ok(())
     }
 
     pub fn has_threads(&self) -> bool {

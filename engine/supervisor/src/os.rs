@@ -1,11 +1,12 @@
 //! Safe wrappers for system calls of the supervisor itself that the standard library lacks.
 
 use std::error::Error;
-use std::ffi::CStr;
+use std::ffi::{CStr, CString};
 use std::fmt;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -81,6 +82,17 @@ pub fn create_memory_file(name: &CStr) -> io::Result<File> {
 pub fn open_handle(path: &Path, follows_link: bool) -> io::Result<File> {
     let flags = if follows_link { libc::O_PATH } else { libc::O_PATH | libc::O_NOFOLLOW };
     File::options().read(true).custom_flags(flags).open(path)
+}
+
+/// Swaps two names, as `renameat2` does with `RENAME_EXCHANGE`.
+pub fn exchange(one: &Path, other: &Path) -> io::Result<()> {
+    let (one, other) =
+        (CString::new(one.as_os_str().as_bytes())?, CString::new(other.as_os_str().as_bytes())?);
+    let (here, flags) = (libc::AT_FDCWD, libc::RENAME_EXCHANGE);
+    // SAFETY: the pointers are to C strings.
+    let result =
+        unsafe { libc::syscall(libc::SYS_renameat2, here, one.as_ptr(), here, other.as_ptr(), flags) };
+    check("renameat2", result).map(drop)
 }
 
 /// Returns whether one of `poll`'s events, an error or the end of the file is pending.

@@ -15,4 +15,5 @@ pub struct Rules {
     pub reports_syncs: bool,
     pub reports_file_changes: bool,
     pub loses_appended_data: bool,
+    pub limits_syncs: bool,
 }

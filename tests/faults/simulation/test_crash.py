@@ -50,7 +50,7 @@ def get_failure(result):
 @slow
 def test_a_safe_replacement_holds_and_counts_its_points(folder):
     result = run(SAFE, NEW_AFTER_SUCCESS, strict=True).check()
-    assert result.account.exercised[0].parts == {"kill": 7, "power": 8, "disk-full": 2}
+    assert result.account.exercised[0].parts == {"kill": 7, "power": 8, "disk-full": 2, "sync-error": 1}
     assert [(path.name, path.read_text()) for path in folder.iterdir()] == [("a", "old\n")]
 
 

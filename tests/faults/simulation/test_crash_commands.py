@@ -111,7 +111,7 @@ def test_the_files_that_no_program_changes_are_never_read(folder, overlay, monke
         file.truncate(1 << 40)
     read, original = set(), Folder.read_entry
     monkeypatch.setattr(Folder, "read_entry", lambda self, name: read.add(name) or original(self, name))
-    run(SAFE, f"{OLD_OR_NEW} && test -s huge", "kill", "disk-full").check()
+    run(SAFE, f"{OLD_OR_NEW} && test -s huge").check()
     assert read == {"a"}
 
 
@@ -237,7 +237,13 @@ def test_junit_has_a_case_for_each_fault(folder):
     cases = {
         case.get("name"): case.find("failure") is not None for case in ElementTree.parse("out.xml").getroot()
     }
-    assert cases == {"keeps its files intact": True, "kill": False, "power": True, "disk-full": False}
+    assert cases == {
+        "keeps its files intact": True,
+        "kill": False,
+        "power": True,
+        "disk-full": False,
+        "sync-error": False,
+    }
 
 
 @pytest.mark.parametrize("fault", ["kill", "power", "disk-full"])

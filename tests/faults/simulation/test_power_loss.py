@@ -269,7 +269,8 @@ def test_a_turn_can_end_between_a_write_that_can_be_torn_and_its_sync():
 @pytest.mark.parametrize(
     ("pragma", "is_safe"),
     [
-        ("", True),
+        ("", False),
+        ("PRAGMA synchronous = EXTRA", True),
         ("PRAGMA journal_mode = TRUNCATE", True),
         ("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL", True),
         ("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL", False),
@@ -300,9 +301,8 @@ def test_sqlite_keeps_its_commits_only_with_safe_settings(pragma, is_safe):
 def test_a_pass_names_the_files_that_the_model_has_spared():
     code = """
 import json
-direct, page = os.open("direct", os.O_RDWR | os.O_CREAT | os.O_DIRECT), mmap.mmap(-1, 4096)
-flushed = os.open("flushed", os.O_RDWR | os.O_CREAT | os.O_DIRECT)
-os.write(direct, page); os.write(flushed, page); os.fsync(flushed)
+source = os.open("source", os.O_RDWR | os.O_CREAT); os.write(source, b"data")
+os.sendfile(os.open("copy", os.O_RDWR | os.O_CREAT | os.O_DSYNC), source, 0, 4)
 for message in map(json.loads, sys.stdin):
     body = message["body"]
     body |= {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
@@ -310,7 +310,7 @@ for message in map(json.loads, sys.stdin):
 """
     result = simulate("echo", python(code), nodes=1, faults=["power"], runs=1, seconds=1, workers=1)
     assert result.verdict is Verdict.HOLDS
-    assert list(result.to_json()["caveats"]["spared_files"]) == ["direct"]
+    assert list(result.to_json()["caveats"]["spared_files"]) == ["copy"]
     assert result.account.warnings == (
-        "a real disk might have lost more of direct: a write with O_DIRECT counts as synced",
+        "a real disk might have lost more of copy: a copy through a synchronous descriptor is not followed",
     )

@@ -70,12 +70,19 @@ POWER_LOSSES = {
         "os.write(f, block('x')); ctypes.CDLL(None).sync_file_range(f, 0, 0, 0)",
         "ooo",
     ),
+    "a sync of another file flushes a direct write": (
+        "m = mmap.mmap(-1, 4096); m[:] = block('y'); os.write(f, block('x'))\n"
+        "os.pwrite(os.open('a', os.O_RDWR | os.O_DIRECT), m, 8192); os.fsync(os.open('done', 0))",
+        "ooy",
+    ),
     "sync_file_range that waits": (
         "os.write(f, block('x')); os.pwrite(f, block('y'), 8192)\n"
         "ctypes.CDLL(None).sync_file_range(f, 8192, 4096, 7)",
         "ooy",
     ),
 }
+ONLY_IN_DISK_CACHE = {"O_DIRECT", "sync_file_range that waits"}
+"""A disk's volatile cache would lose these writes. An image has none."""
 FAILED_SYNCS = {
     "a second sync succeeds, and reads see the data": (
         "os.write(f, block('x')); attempt(os.fsync, f); attempt(os.fsync, f); show()",
@@ -117,9 +124,8 @@ def test_a_simulated_power_loss(case):
         run_to_end(machine)
         run_to_end(machine)
         machine.lose_power(LOSES_ALL)
-        assert run_to_end(machine) == blocks
-        is_unflushed = case in ("O_DIRECT", "sync_file_range that waits")
-        assert set(machine.caveats.spared_files) == ({"a"} if is_unflushed else set())
+        assert run_to_end(machine) == ("ooo" if case in ONLY_IN_DISK_CACHE else blocks)
+        assert not machine.caveats.spared_files
 
 
 @pytest.mark.sampled(ci=2)
@@ -167,6 +173,7 @@ class RealDisk:
 
     def lose_power(self):
         folder = os.open(self._folder, os.O_RDONLY)
+        assert os.path.ismount(self._folder)
         fcntl.ioctl(folder, 0x8004587D, struct.pack("I", 2))  # shut down, without flushing the journal
         os.close(folder)
         self.reboot()

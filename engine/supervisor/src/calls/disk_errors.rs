@@ -22,13 +22,20 @@ pub struct DiskErrors {
     /// The percentage of the writes that fail.
     pub write_percentage: u8,
     pub sync_percentage: u8,
-    /// Unlike the other fields, it lasts beyond the turn.
+    /// This and the next field last beyond the turn.
     pub space: Space,
+    /// In a crash test, the one sync that fails, numbered as by `FileUses::fallible_syncs`.
+    failing_sync: Option<usize>,
     /// Describes the error that has ended the turn, such as "fsync of log failed with EIO". Otherwise empty.
     pub description: String,
 }
 
 impl Supervisor {
+    /// Makes one sync fail. Those that have blocks to write are numbered from 1.
+    pub fn fail_sync(&mut self, number: usize) {
+        self.disk_errors.failing_sync = Some(number);
+    }
+
     /// Returns the `errno` of a write that is to fail. Only one that needs new space can lack it.
     pub(super) fn draw_write_error(&mut self, call: &Call, path: &Path, needs_space: bool) -> Option<i32> {
         if !self.draw_failure(self.disk_errors.write_percentage, path) {
@@ -42,11 +49,7 @@ impl Supervisor {
 
     /// Perhaps lets the blocks fail that a sync of these bytes is about to write.
     pub(super) fn draw_sync_error(&mut self, call: &Call, path: &Path, bytes: &Range<u64>) -> io::Result<()> {
-        if !self.draw_failure(self.disk_errors.sync_percentage, path) {
-            return Ok(());
-        }
-        let errno =
-            if self.schedule.random.one_in(SYNC_LACKS_SPACE_ONE_IN) { libc::ENOSPC } else { libc::EIO };
+        let Some(errno) = self.choose_sync_error(path, bytes)? else { return Ok(()) };
         if self.disk.fail_blocks(path, bytes, errno)? {
             self.report_disk_error(call, path, errno);
             if self.disk.has_writable_mapping(&path.metadata()?) {
@@ -55,6 +58,20 @@ impl Supervisor {
             }
         }
         Ok(())
+    }
+
+    fn choose_sync_error(&mut self, path: &Path, bytes: &Range<u64>) -> io::Result<Option<i32>> {
+        if self.disk.tested_folder.is_some() && self.disk.has_dirty_blocks(path, bytes)? {
+            self.file_uses.fallible_syncs += 1;
+            if self.disk_errors.failing_sync == Some(self.file_uses.fallible_syncs) {
+                return Ok(Some(libc::EIO));
+            }
+        }
+        if !self.draw_failure(self.disk_errors.sync_percentage, path) {
+            return Ok(None);
+        }
+        let lacks_space = self.schedule.random.one_in(SYNC_LACKS_SPACE_ONE_IN);
+        Ok(Some(if lacks_space { libc::ENOSPC } else { libc::EIO }))
     }
 
     /// Without the fault, this takes no random number, so it does not change the schedule.

@@ -5,10 +5,12 @@
 //! ```text
 //! mkdir("data")               Change::Creation goes into the journal
 //! rename("state.new", ...)    Change::Rename goes into the journal
-//! unlink("log")               cannot be undone, so it makes the whole journal durable
+//! unlink("log")               Change::Deletion goes into the journal, with a copy of the file
 //! ```
 //!
-//! In doubt, a change counts as irreversible. So the simulation may miss a bug, but does not invent one.
+//! In doubt, a change counts as irreversible, which makes the whole journal durable. So the simulation may miss
+//! a bug, but does not invent one. Without the rule `limits_syncs`, that applies to every deletion, and to all
+//! renames but plain ones.
 
 use std::fs::Metadata;
 use std::io;
@@ -19,7 +21,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use crate::Supervisor;
-use crate::disk::Change;
+use crate::disk::{Change, identify};
 use crate::thread::Call;
 
 /// The arguments of a call that name a file.
@@ -51,9 +53,24 @@ impl Name {
 
     /// Returns the absolute path, with the links in its folders resolved.
     pub fn resolve(self, call: &Call) -> Option<PathBuf> {
-        let given = self.read(call);
-        Some(given.parent()?.canonicalize().ok()?.join(given.file_name()?))
+        resolve_folders(&self.read(call))
     }
+}
+
+fn resolve_folders(path: &Path) -> Option<PathBuf> {
+    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
+}
+
+/// Sockets, named pipes and devices hold no data, and the journal leaves them out.
+fn is_special(metadata: &Metadata) -> bool {
+    !(metadata.is_file() || metadata.is_dir() || metadata.is_symlink())
+}
+
+/// What a call means for the disk's journal, if it succeeds.
+enum Effect {
+    None,
+    Change(Change),
+    Irreversible,
 }
 
 fn exists(path: &Path) -> bool {
@@ -86,6 +103,7 @@ impl Supervisor {
         if result >= 0 {
             match path.filter(|path| exists(path)) {
                 Some(path) => self.disk.record(Change::Creation(path)),
+                None if self.rules.limits_syncs => {}
                 None => self.disk.record_irreversible(),
             }
             if !is_folder {
@@ -96,7 +114,6 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    /// Executes a rename. It is durable at once unless it is a plain move within the disk that can be undone.
     pub(super) fn rename(&mut self, call: &Call) -> io::Result<Action> {
         let [first, second, third, fourth, ..] = call.arguments;
         let (from, to) = match call.number {
@@ -106,14 +123,17 @@ impl Supervisor {
         let paths = self.resolve_for_notice(call, &[from, to]);
         let (from, to) = (self.locate(call, from).filter(|path| exists(path)), self.locate(call, to));
         let replaced = to.as_ref().and_then(|path| path.symlink_metadata().ok());
-        let change = from.clone().zip(to).and_then(|(from, to)| self.disk.prepare_rename(from, to));
+        let is_exchange =
+            call.number == Sysno::renameat2 && call.arguments[4] as u32 & libc::RENAME_EXCHANGE != 0;
+        let effect = self.prepare_rename(from.clone(), to, is_exchange);
         if self.execute(call)? >= 0 {
             // The old name stays if the call exchanged two files, or if both names were of one file.
             let has_moved = from.is_some_and(|path| !exists(&path));
-            match change.filter(|_| has_moved) {
-                Some(change) => self.disk.record(change),
-                None => self.disk.record_irreversible(),
-            }
+            self.record_effect(if has_moved || self.rules.limits_syncs {
+                effect
+            } else {
+                Effect::Irreversible
+            });
             self.forget_if_deleted(replaced.filter(|_| has_moved));
             self.note_rename();
             self.report_change(call, &paths);
@@ -121,10 +141,33 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    /// Executes a deletion, and makes it durable at once.
-    ///
-    /// SQLite commits a transaction by deleting its rollback file, and by default does not sync that
-    /// deletion. Undoing it would lose a committed transaction.
+    /// Describes a rename that is about to happen. A path is `None` if it is not on the disk.
+    fn prepare_rename(&mut self, from: Option<PathBuf>, to: Option<PathBuf>, is_exchange: bool) -> Effect {
+        let (from, to) = match (from, to) {
+            (Some(from), Some(to)) => (from, to),
+            (None, None) if self.rules.limits_syncs => return Effect::None,
+            _ => return Effect::Irreversible,
+        };
+        let Ok(moved) = from.symlink_metadata() else { return Effect::Irreversible };
+        let mut replaced = to.symlink_metadata().ok();
+        if self.rules.limits_syncs {
+            if replaced.as_ref().is_some_and(|replaced| identify(replaced) == identify(&moved)) {
+                return Effect::None;
+            }
+            if is_exchange {
+                return Effect::Change(Change::Exchange(from, to));
+            }
+            replaced = replaced.filter(|replaced| !is_special(replaced));
+            if is_special(&moved) {
+                return if replaced.is_some() { Effect::Irreversible } else { Effect::None };
+            }
+        }
+        match replaced.map(|metadata| self.disk.save_removed(&to, &metadata)) {
+            Some(None) => Effect::Irreversible,
+            saved => Effect::Change(Change::Rename { from, to, replaced: saved.flatten() }),
+        }
+    }
+
     pub(super) fn delete(&mut self, call: &Call) -> io::Result<Action> {
         let [first, second, ..] = call.arguments;
         let name = match call.number {
@@ -133,13 +176,36 @@ impl Supervisor {
         };
         let deleted = name.read(call).symlink_metadata().ok();
         let paths = self.resolve_for_notice(call, &[name]);
+        let effect = self.prepare_deletion(call, name);
         if self.execute(call)? >= 0 {
-            self.disk.record_irreversible();
+            self.record_effect(effect);
             self.forget_if_deleted(deleted);
             self.note_rename();
             self.report_change(call, &paths);
         }
         Ok(Action::Done)
+    }
+
+    fn prepare_deletion(&mut self, call: &Call, name: Name) -> Effect {
+        if !self.rules.limits_syncs {
+            return Effect::Irreversible;
+        }
+        let Some(path) = self.locate(call, name) else { return Effect::None };
+        let Some(metadata) = path.symlink_metadata().ok().filter(|found| !is_special(found)) else {
+            return Effect::None;
+        };
+        match self.disk.save_removed(&path, &metadata) {
+            Some(removed) => Effect::Change(Change::Deletion(path, removed)),
+            None => Effect::Irreversible,
+        }
+    }
+
+    fn record_effect(&mut self, effect: Effect) {
+        match effect {
+            Effect::None => {}
+            Effect::Change(change) => self.disk.record(change),
+            Effect::Irreversible => self.disk.record_irreversible(),
+        }
     }
 
     /// Stops tracking a file that has lost its last name, because a new file may get its inode. `metadata` is
@@ -152,7 +218,12 @@ impl Supervisor {
 
     /// Returns the absolute path of a name; `None` if it is not on the disk.
     fn locate(&self, call: &Call, name: Name) -> Option<PathBuf> {
-        name.resolve(call).filter(|path| self.disk.contains(path))
+        let path = if self.rules.limits_syncs {
+            resolve_folders(&call.thread.locate(name.folder as i32, &call.thread.read_path(name.address)))
+        } else {
+            name.resolve(call)
+        };
+        path.filter(|path| self.disk.follows(path))
     }
 
     /// Returns the paths for `report_change`. They are read before the call, which may remove a part of them.

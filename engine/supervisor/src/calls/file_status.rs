@@ -128,6 +128,8 @@ impl Supervisor {
         let named = entries.iter().flat_map(|path| os::open_handle(path, false));
         let mut files: Vec<File> = named.chain(target.as_ref().and_then(Target::open)).collect();
         files.retain(|file| self.inodes.refresh(file, now).is_some());
+        let changes_mode = matches!(call.number, Sysno::chmod | Sysno::fchmod | Sysno::fchmodat);
+        let old_status = files.first().filter(|_| changes_mode).and_then(|file| file.metadata().ok());
         let action = if changes_only_status(call) { Action::Execute } else { self.dispatch(call)? };
         let (action, result) = match action {
             Action::Execute => (Action::Done, self.execute(call)?),
@@ -152,8 +154,9 @@ impl Supervisor {
         }
         if result >= 0 && !is_open {
             files.iter().for_each(|file| self.stamp_change(call, file, now));
-            if matches!(call.number, Sysno::chmod | Sysno::fchmod | Sysno::fchmodat) {
-                files.iter().for_each(|file| self.report_mode_change(call, file));
+            if let Some(old) = old_status {
+                self.note_mode_change(&files[0], &old);
+                self.report_mode_change(call, &files[0]);
             }
         }
         Ok(action)

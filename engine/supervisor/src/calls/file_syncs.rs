@@ -5,7 +5,7 @@
 //! ```text
 //! the thread calls fsync     Disk::begin_sync notes the file's content
 //! it waits up to 5 ms        in virtual time
-//! its wait ends              Disk::end_sync makes that content durable, and the earlier part of the journal
+//! its wait ends              Disk::end_sync makes that content durable, and the entries that it needs
 //! ```
 //!
 //! `msync`, `sync_file_range` and a synchronous write do that only for the blocks of their range.
@@ -21,7 +21,7 @@ use syscalls::Sysno;
 use super::Action;
 use super::file_writes::get_offset;
 use crate::clock::{MILLISECOND, Time};
-use crate::disk::{ALL_BYTES, PendingSync, name_file};
+use crate::disk::{ALL_BYTES, PendingSync, SyncKind, name_file};
 use crate::maps::Mapping;
 use crate::network::{build_notice, kind};
 use crate::thread::{Call, Event};
@@ -39,13 +39,13 @@ impl Supervisor {
     /// Handles `fsync` and its relatives. The data become durable only when the thread's wait ends.
     pub(super) fn sync(&mut self, call: &Call) -> io::Result<Action> {
         let file;
-        // Every sync also commits the journal. An `msync` without `MS_SYNC` does not wait for the disk, and
-        // so guarantees nothing.
+        // An `msync` without `MS_SYNC` does not wait for the disk, and so guarantees nothing.
         let sync = match call.number {
+            Sysno::syncfs if self.is_on_other_file_system(call) => Ok(PendingSync::default()),
             Sysno::sync | Sysno::syncfs => self.disk.begin_sync_of_all(),
             Sysno::msync if call.arguments[2] as i32 & libc::MS_SYNC == 0 => return Ok(Action::Execute),
             Sysno::msync => match self.execute(call)? {
-                0 => self.begin_fallible_sync(call, MAPPING, &self.list_mapped_ranges(call)),
+                0 => self.begin_fallible_sync(call, MAPPING, &self.list_mapped_ranges(call), SyncKind::Data),
                 _ => return Ok(Action::Done),
             },
             _ => {
@@ -53,21 +53,40 @@ impl Supervisor {
                     return Ok(Action::Execute);
                 };
                 file = duplicate;
-                let ranges = match file.metadata()? {
-                    found if found.is_file() => vec![(os::link_to(&file), ALL_BYTES)],
-                    found if found.is_dir() => Vec::new(), // it commits only the journal
-                    _ => return Ok(Action::Execute),
-                };
-                self.begin_fallible_sync(call, call.arguments[0] as i32, &ranges)
+                let metadata = file.metadata()?;
+                if !(metadata.is_file() || metadata.is_dir()) {
+                    return Ok(Action::Execute);
+                }
+                let kind = if call.number == Sysno::fsync { SyncKind::Full } else { SyncKind::Data };
+                self.begin_fallible_sync(
+                    call,
+                    call.arguments[0] as i32,
+                    &[(os::link_to(&file), ALL_BYTES)],
+                    kind,
+                )
             }
         };
         Ok(self.wait_for_sync(call, sync, 0))
     }
 
+    /// Returns whether the descriptor of a `syncfs` is outside the folder of a crash test.
+    fn is_on_other_file_system(&self, call: &Call) -> bool {
+        let link = format!("/proc/{}/fd/{}", call.thread.0, call.arguments[0]);
+        self.disk.tested_folder.is_some()
+            && std::fs::read_link(link)
+                .is_ok_and(|path| self.disk.contains(&path) && !self.disk.follows(&path))
+    }
+
     /// Syncs the bytes that a write with `O_DSYNC` or `RWF_DSYNC` has just put into the page cache.
-    pub(super) fn sync_write(&mut self, call: &Call, file: &File, bytes: Range<u64>) -> Action {
+    pub(super) fn sync_write(
+        &mut self,
+        call: &Call,
+        file: &File,
+        bytes: Range<u64>,
+        kind: SyncKind,
+    ) -> Action {
         let ranges = [(os::link_to(file), bytes.clone())];
-        let sync = self.begin_fallible_sync(call, call.arguments[0] as i32, &ranges);
+        let sync = self.begin_fallible_sync(call, call.arguments[0] as i32, &ranges, kind);
         // If the sync fails, Linux leaves the descriptor's offset where it was.
         if sync.as_ref().is_ok_and(|sync| sync.error.is_some()) && get_offset(call).is_none() {
             os::seek(file, bytes.start, libc::SEEK_SET);
@@ -75,8 +94,9 @@ impl Supervisor {
         self.wait_for_sync(call, sync, (bytes.end - bytes.start) as i64)
     }
 
-    /// Syncs bytes that a call sends to the disk without flushing the disk's cache, as a direct write does.
-    /// A real disk without a volatile cache may keep them, so the model does, and the report says so.
+    /// Notes bytes that a call sends to the disk without flushing the disk's cache, as a direct write does.
+    ///
+    /// Without the rule `limits_syncs`, they count as synced, and the report says so.
     pub(super) fn sync_without_flush(
         &mut self,
         call: &Call,
@@ -84,7 +104,13 @@ impl Supervisor {
         bytes: Range<u64>,
         result: i64,
     ) -> io::Result<Action> {
-        let sync = self.disk.begin_sync(&[(os::link_to(file), bytes)]);
+        if self.rules.limits_syncs {
+            if self.disk.note_cached(&os::link_to(file), &file.metadata()?, bytes).is_err() {
+                self.allow_unmodelled_sync(call);
+            }
+            return Ok(Action::Done);
+        }
+        let sync = self.disk.begin_sync(&[(os::link_to(file), bytes)], SyncKind::Data);
         let reason = match call.number {
             Sysno::sync_file_range => "sync_file_range counts as a sync",
             _ => "a write with O_DIRECT counts as synced",
@@ -103,7 +129,8 @@ impl Supervisor {
         if !self.rules.syncs_ranges {
             return Ok(self.allow_unmodelled_sync(call));
         }
-        if self.execute(call)? < 0 || flags as u32 == 0 {
+        let writes = flags as u32 & libc::SYNC_FILE_RANGE_WRITE != 0 || !self.rules.limits_syncs;
+        if self.execute(call)? < 0 || flags as u32 == 0 || !writes {
             return Ok(Action::Done);
         }
         let file = self.threads[call.thread].duplicate(descriptor)?;
@@ -117,13 +144,14 @@ impl Supervisor {
         call: &Call,
         descriptor: i32,
         ranges: &[(PathBuf, Range<u64>)],
+        kind: SyncKind,
     ) -> io::Result<PendingSync> {
         let (descriptor, mut error) = ((self.threads[call.thread].process.0, descriptor), None);
         for (path, bytes) in ranges {
             self.draw_sync_error(call, path, bytes)?;
             error = error.or(self.disk.find_unreported_error(&path.metadata()?, descriptor));
         }
-        let mut sync = self.disk.begin_sync(ranges)?;
+        let mut sync = self.disk.begin_sync(ranges, kind)?;
         sync.error = error;
         Ok(sync)
     }

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! O_DSYNC, O_SYNC, RWF_DSYNC, RWF_SYNC   yes; writes through other descriptors of the file are not affected
-//! O_DIRECT                               yes, as on a disk without a volatile cache
+//! O_DIRECT                               no, but they reach the disk's cache, which any sync flushes
 //! ```
 
 use std::fs::File;
@@ -16,6 +16,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::full_disk::find_filled_bytes;
+use crate::disk::SyncKind;
 use crate::thread::Call;
 use crate::{Supervisor, os};
 
@@ -32,8 +33,11 @@ pub(super) const BEFORE_RANGES: &str =
 fn read_write_flags(call: &Call, file: &File) -> i32 {
     let mut flags = os::read_status_flags(file);
     let own_flags = if call.number == Sysno::pwritev2 { call.arguments[5] as i32 } else { 0 };
-    if own_flags & SYNCHRONOUS_WRITE != 0 {
+    if own_flags & libc::RWF_DSYNC != 0 {
         flags |= libc::O_DSYNC;
+    }
+    if own_flags & libc::RWF_SYNC != 0 {
+        flags |= libc::O_SYNC;
     }
     if own_flags & libc::RWF_APPEND != 0 {
         flags |= libc::O_APPEND;
@@ -66,6 +70,8 @@ impl Supervisor {
         if let Some(errno) = self.find_write_error(call, &file, flags)? {
             return Ok(Action::Fail(errno));
         }
+        let is_resize = matches!(call.number, Sysno::ftruncate | Sysno::fallocate);
+        let old_length = if is_resize { file.metadata()?.len() } else { 0 };
         let result = if self.has_limited_space() {
             let bytes = find_filled_bytes(call, &file, flags)?;
             match self.cut_write(call, &file, &bytes)? {
@@ -77,25 +83,37 @@ impl Supervisor {
             self.execute_change(call)?
         };
         let Ok(count) = u64::try_from(result) else { return Ok(Action::Done) };
-        let is_resize = matches!(call.number, Sysno::ftruncate | Sysno::fallocate);
         if is_resize || count > 0 {
             self.report_file_change(call, &file);
         }
         let mut action = Action::Done;
         if is_resize {
-            if call.number == Sysno::ftruncate || call.arguments[1] as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0 {
-                self.disk.note_resize(&os::link_to(&file), &file.metadata()?);
-            } else {
-                self.disk.note_new_layout(&os::link_to(&file), &file.metadata()?);
-            }
-            if flags & libc::O_DSYNC != 0 {
-                self.disk.record_irreversible();
-            }
+            self.follow_resize(call, &file, flags, old_length)?;
         } else {
             action = self.follow_write(call, &file, flags, count)?;
         }
         self.note_change(&file);
         Ok(action)
+    }
+
+    /// Reports an `ftruncate` or a `fallocate` to the disk.
+    fn follow_resize(&mut self, call: &Call, file: &File, flags: i32, old_length: u64) -> io::Result<()> {
+        let [_, mode, offset, size, ..] = call.arguments;
+        let (path, metadata) = (os::link_to(file), file.metadata()?);
+        let is_truncation = call.number == Sysno::ftruncate;
+        if is_truncation {
+            self.note_length(&path, &metadata, old_length);
+        } else if mode as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0 {
+            self.note_length(&path, &metadata, old_length);
+            self.disk.note_reservation(&metadata, offset..offset + size);
+        } else {
+            self.disk.note_new_layout(&path, &metadata);
+        }
+        // Linux syncs a `fallocate` through a synchronous descriptor, but no truncation.
+        if flags & libc::O_DSYNC != 0 && !(is_truncation && self.rules.limits_syncs) {
+            self.disk.record_irreversible();
+        }
+        Ok(())
     }
 
     /// Of a large `fallocate`, only the last byte is allocated. The rest is a hole, which reads the same.
@@ -142,17 +160,23 @@ impl Supervisor {
             self.has_data_at_risk = true;
             self.streams.must_end_turn |= self.stop_at_tearable_write;
         }
+        let now = self.clock.now();
         match bytes {
-            Some(bytes) if flags & SYNCHRONOUS != 0 && count > 0 => {
-                self.disk.note_synchronous_write(&metadata, &bytes);
-                if flags & libc::O_DSYNC != 0 {
-                    Ok(self.sync_write(call, file, bytes))
+            Some(bytes) if flags & libc::O_DSYNC != 0 && count > 0 => {
+                self.disk.note_synchronous_write(&metadata, &bytes, now);
+                let kind = if flags & libc::O_SYNC == libc::O_SYNC { SyncKind::Full } else { SyncKind::Data };
+                Ok(self.sync_write(call, file, bytes, kind))
+            }
+            Some(bytes) if flags & libc::O_DIRECT != 0 && count > 0 => {
+                if self.rules.limits_syncs {
+                    self.disk.note_write(&metadata, Some(&bytes), now);
                 } else {
-                    self.sync_without_flush(call, file, bytes, count as i64)
+                    self.disk.note_synchronous_write(&metadata, &bytes, now);
                 }
+                self.sync_without_flush(call, file, bytes, count as i64)
             }
             bytes => {
-                self.disk.note_write(&metadata, bytes.as_ref());
+                self.disk.note_write(&metadata, bytes.as_ref(), now);
                 Ok(Action::Done)
             }
         }
@@ -163,8 +187,9 @@ impl Supervisor {
     pub(super) fn note_copy(&mut self, call: &Call, descriptor: u64) {
         let Ok(file) = self.threads[call.thread].duplicate(descriptor) else { return };
         let Ok(metadata) = file.metadata() else { return };
-        self.disk.note_write(&metadata, None);
-        if self.rules.syncs_ranges && read_write_flags(call, &file) & SYNCHRONOUS != 0 {
+        self.disk.note_write(&metadata, None, self.clock.now());
+        let synchronous = if self.rules.limits_syncs { libc::O_DSYNC } else { SYNCHRONOUS };
+        if self.rules.syncs_ranges && read_write_flags(call, &file) & synchronous != 0 {
             self.disk.set_write_through(&metadata, "a copy through a synchronous descriptor is not followed");
         }
     }

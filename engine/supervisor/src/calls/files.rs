@@ -4,11 +4,11 @@
 //! keeps what a power loss could undo:
 //!
 //! ```text
-//! open("log", O_CREAT)   Disk::track copies the file, and Disk::record notes its creation
+//! open("log", O_CREAT)   Disk::track copies the file, and Disk::record_new_file notes its creation
 //! truncate(...)          Disk::note_resize adds the new length to the journal
 //! ```
 
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -21,7 +21,7 @@ use super::file_names::Name;
 use super::file_writes::{BEFORE_RANGES, SYNCHRONOUS};
 use super::time::{TIMESPEC, split_time};
 use crate::clock::MILLISECOND;
-use crate::disk::{Change, identify};
+use crate::disk::identify;
 use crate::streams::ASSERTIONS_FILE;
 use crate::thread::{Call, Event};
 use crate::{Supervisor, os};
@@ -66,9 +66,14 @@ impl Supervisor {
             if is_new || flags & libc::O_TMPFILE == libc::O_TMPFILE {
                 self.disk.forget(&metadata);
             }
-            self.disk.track(&link, &metadata);
+            let is_followed = self.disk.follows(&path);
+            if is_followed {
+                self.disk.track(&link, &metadata);
+            }
             if is_new {
-                self.disk.record(Change::Creation(path));
+                if is_followed {
+                    self.disk.record_new_file(path, &metadata);
+                }
                 self.report_file_change(call, &file);
             } else if flags & libc::O_TRUNC != 0 && !before.is_ok_and(|old| old.len() == 0) {
                 self.disk.note_resize(&link, &metadata);
@@ -91,7 +96,7 @@ impl Supervisor {
     /// Lets the disk copy a file while it still has its content.
     fn track_before_truncation(&mut self, path: &Path) {
         if let (Ok(path), Ok(metadata)) = (path.canonicalize(), path.metadata()) {
-            if self.disk.contains(&path) {
+            if self.disk.follows(&path) {
                 self.disk.track(&path, &metadata);
             }
         }
@@ -112,14 +117,32 @@ impl Supervisor {
     pub(super) fn truncate(&mut self, call: &Call) -> io::Result<Action> {
         let path = Name::new(call.arguments[0]).read(call);
         self.track_before_truncation(&path);
+        let old_length = path.metadata().map_or(0, |old| old.len());
         if self.execute(call)? >= 0 {
             if let Ok(metadata) = path.metadata() {
-                self.disk.note_resize(&path, &metadata);
+                self.note_length(&path, &metadata, old_length);
             }
             self.note_crash_point();
             self.report_change(call, path.canonicalize().ok().as_slice());
         }
         Ok(Action::Done)
+    }
+
+    /// Reports a call that sets a file's length. If that stays as it was, the journal gets no entry.
+    pub(super) fn note_length(&mut self, path: &Path, metadata: &Metadata, old_length: u64) {
+        if metadata.len() != old_length || !self.rules.limits_syncs {
+            self.disk.note_resize(path, metadata);
+        }
+    }
+
+    /// Reports a change of permissions, before which a file had the status `old`.
+    pub(super) fn note_mode_change(&mut self, file: &File, old: &Metadata) {
+        let Ok(path) = fs::read_link(os::link_to(file)) else { return };
+        let is_named = old.nlink() > 0 && (old.is_file() || old.is_dir()) && path.exists();
+        let has_changed = file.metadata().is_ok_and(|new| new.mode() != old.mode());
+        if self.rules.limits_syncs && is_named && has_changed && self.disk.follows(&path) {
+            self.disk.record_mode(path, old);
+        }
     }
 
     /// Notes a change of a file. The simulation may end the turn there, to crash the node between two

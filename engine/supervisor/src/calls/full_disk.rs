@@ -1,6 +1,7 @@
 //! A full disk, on which each call that needs space in the working folder fails with `ENOSPC`.
 //!
-//! A call needs space if it creates a name, or makes a file longer than what is allocated for it in advance.
+//! A call needs space if it creates a name, makes a file longer or fills a hole, unless `fallocate` has
+//! reserved those blocks.
 //! ext4 still appends to a file's last block, but a file system that copies on write need not. Overwriting,
 //! truncating, renaming and deleting always succeed.
 //!
@@ -11,7 +12,6 @@
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use syscalls::Sysno;
@@ -56,7 +56,8 @@ impl Supervisor {
         file: &File,
         bytes: &Range<u64>,
     ) -> io::Result<bool> {
-        Ok(needs_space(file, bytes)? && self.lacks_space(call, &fs::read_link(os::link_to(file))?))
+        Ok(self.find_first_new_byte(file, bytes)?.is_some()
+            && self.lacks_space(call, &fs::read_link(os::link_to(file))?))
     }
 
     /// Returns the size to which the disk's last block cuts a write of these bytes, if it does.
@@ -67,10 +68,11 @@ impl Supervisor {
         bytes: &Range<u64>,
     ) -> io::Result<Option<u64>> {
         let has_one_buffer = matches!(call.number, Sysno::write | Sysno::pwrite64);
-        if self.disk_errors.space != Space::LastBlock || !has_one_buffer || !needs_space(file, bytes)? {
+        if self.disk_errors.space != Space::LastBlock || !has_one_buffer {
             return Ok(None);
         }
-        let end = (bytes.start.max(file.metadata()?.len()) + 1).next_multiple_of(BLOCK);
+        let Some(first) = self.find_first_new_byte(file, bytes)? else { return Ok(None) };
+        let end = (first + 1).next_multiple_of(BLOCK);
         let path = fs::read_link(os::link_to(file))?;
         if end >= bytes.end || !is_in_working_folder(&path) {
             return Ok(None);
@@ -82,6 +84,27 @@ impl Supervisor {
             &format!("wrote only {size} of {} bytes", bytes.end - bytes.start),
         );
         Ok(Some(size))
+    }
+
+    /// Returns the first of these bytes that needs space, if any.
+    fn find_first_new_byte(&self, file: &File, bytes: &Range<u64>) -> io::Result<Option<u64>> {
+        let metadata = file.metadata()?;
+        if !metadata.is_file() {
+            return Ok(None);
+        }
+        // Seeking in `file` would move the program's offset.
+        let own = File::open(os::link_to(file)).ok();
+        let mut offset = bytes.start;
+        while offset < bytes.end {
+            // The end of the file counts as a hole.
+            let hole = own.as_ref().and_then(|own| os::seek(own, offset, libc::SEEK_HOLE));
+            offset = hole.unwrap_or(offset.max(metadata.len()));
+            if offset < bytes.end && !self.disk.is_reserved(&metadata, offset / BLOCK) {
+                return Ok(Some(offset));
+            }
+            offset = (offset + 1).next_multiple_of(BLOCK);
+        }
+        Ok(None)
     }
 
     fn report_full_disk(&mut self, call: &Call, path: &Path, result: &str) {
@@ -108,14 +131,6 @@ pub(super) fn find_filled_bytes(call: &Call, file: &File, flags: i32) -> io::Res
         None => os::seek(file, 0, libc::SEEK_CUR).unwrap_or(0),
     };
     Ok(start..start.saturating_add(size))
-}
-
-fn needs_space(file: &File, bytes: &Range<u64>) -> io::Result<bool> {
-    let metadata = file.metadata()?;
-    let allocated = metadata.blocks() * 512;
-    let has_reserve = allocated > metadata.len().next_multiple_of(BLOCK);
-    let limit = if has_reserve { allocated } else { metadata.len() };
-    Ok(metadata.is_file() && !bytes.is_empty() && bytes.end > limit)
 }
 
 fn is_in_working_folder(path: &Path) -> bool {

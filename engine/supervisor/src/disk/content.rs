@@ -69,6 +69,15 @@ impl Content {
         self.blocks.range(indices).map(|(&index, data)| (index, data))
     }
 
+    /// Returns the length and the number of blocks. A write changes them if it needs new metadata.
+    pub fn layout(&self) -> (u64, usize) {
+        (self.length, self.blocks.len())
+    }
+
+    pub fn has_layout_of(&self, other: &Content) -> bool {
+        self.layout() == other.layout()
+    }
+
     /// Cuts the content, or appends zeros.
     pub fn set_length(&mut self, length: u64) {
         let last = self.length.min(length) / BLOCK;
@@ -131,13 +140,41 @@ impl Content {
         torn
     }
 
-    /// Returns this content with zeros up to the length of `new`; `None` unless that is longer.
-    pub fn pad_to(&self, new: &Content) -> Option<Content> {
-        (new.length > self.length).then(|| {
+    /// Returns this content with zeros up to `length`; `None` unless that is longer.
+    pub fn pad_to(&self, length: u64) -> Option<Content> {
+        (length > self.length).then(|| {
             let mut padded = self.clone();
-            padded.set_length(new.length);
+            padded.set_length(length);
             padded
         })
+    }
+
+    /// Returns this content with the overwrites of `new`, but without its new blocks and its length.
+    pub fn overwrite_with(&self, new: &Content) -> Content {
+        let mut content = self.clone();
+        for &index in self.blocks.keys().filter(|&&index| new.block(index).is_some()) {
+            content.copy_block(new, index);
+        }
+        content
+    }
+
+    /// Returns the blocks that `new` has changed, except the last. The disk may write a later one first.
+    pub fn list_overtaken_blocks(&self, new: &Content) -> Vec<u64> {
+        let is_changed = |index: &u64| self.block(*index) != new.block(*index);
+        let mut changed: Vec<u64> = new.blocks.keys().copied().filter(is_changed).collect();
+        changed.pop();
+        changed
+    }
+
+    /// Returns this content with zeros from `offset` to the end of that block.
+    pub fn clear_rest_of_block(&self, offset: u64) -> Content {
+        let mut content = self.clone();
+        if offset < self.length && offset % BLOCK != 0 {
+            let mut cut = self.clone();
+            cut.set_length(offset);
+            content.copy_block(&cut, offset / BLOCK);
+        }
+        content
     }
 
     pub fn to_bytes(&self) -> Vec<u8> {

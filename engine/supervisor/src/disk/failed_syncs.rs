@@ -51,6 +51,16 @@ impl Disk {
         self.files.get(&identify(metadata)).is_some_and(|versions| versions.borrow().has_writable_mapping)
     }
 
+    /// Returns whether a sync of these bytes has blocks to write, without which it cannot fail.
+    pub fn has_dirty_blocks(&self, path: &Path, bytes: &Range<u64>) -> io::Result<bool> {
+        let metadata = path.metadata()?;
+        if !self.can_fail(&metadata) {
+            return Ok(false);
+        }
+        let mut versions = self.files[&identify(&metadata)].borrow_mut();
+        Ok(!versions.list_dirty(&File::open(path)?, bytes)?.is_empty())
+    }
+
     /// Makes the blocks fail that a sync of these bytes has to write. Returns false if there are none.
     ///
     /// If the file has a writable mapping, the error is reported but no block fails. The program could store

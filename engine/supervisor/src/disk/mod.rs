@@ -5,24 +5,24 @@
 //!
 //! The program works on real files, and `Disk` keeps enough to take its changes back:
 //!
-//! * Creations, renames and changes of length wait in one ordered journal. A sync commits all entries that
-//!   came before it.
-//! * For each file that is written, it has a copy of the durable content.
+//! * Changes of names, modes and lengths wait in one ordered journal. A sync commits it up to the last entry
+//!   that concerns the synced file or folder.
+//! * For each file that is written or removed, it has a copy of the durable content.
 //!
-//! `lose_power` keeps a prefix of the journal, and undoes the rest. It keeps unsynced data only if it keeps
-//! the whole journal. Where the model is not exact, it keeps more than ext4 or XFS might, and never less, so
-//! it can miss a bug but does not invent one.
+//! `lose_power` keeps a prefix of the journal, undoes the rest, and discards unsynced data. Where the model is
+//! not exact, it keeps more than ext4 or XFS might, so it can miss a bug but does not invent one.
 //!
 //! For the example, the handlers of system calls do this:
 //!
 //! ```text
 //! system call        methods of Disk
-//! open(state.new)    track copies the file; record adds a Creation to the journal
+//! open(state.new)    track copies the file; record_new_file adds a Creation to the journal
 //! write              note_write notes the changed blocks
-//! rename             prepare_rename, before the call, saves the old `state`; record, after it, adds a Rename
+//! rename             save_removed, before the call, saves the old `state`; record, after it, adds a Rename
 //! fsync, if any      begin_sync takes snapshots; end_sync, some simulated time later, commits them
 //! ```
 //!
+//! * `journal`: its entries, and how many of them a sync commits.
 //! * `versions`: the durable content of one file, and the snapshots of its syncs.
 //! * `content`: a copy of a file's blocks, and torn writes.
 //! * `power_loss`: takes changes back.
@@ -34,6 +34,7 @@
 
 mod content;
 mod failed_syncs;
+mod journal;
 mod power_loss;
 mod unsynced;
 mod versions;
@@ -47,17 +48,18 @@ use std::path::{Path, PathBuf};
 
 use dscheck_util::sorting::SharedSort;
 
+use super::clock::Time;
 use super::{Overlay, Rules};
 pub use content::BLOCK;
 use content::SECTOR;
 use failed_syncs::{ErrorReport, SyncError};
+use journal::Dependency;
+pub use journal::{Change, SyncKind};
 pub use power_loss::SparedFiles;
-pub use unsynced::{JournalEntry, Unsynced};
+pub use unsynced::Unsynced;
 pub use versions::ALL_BYTES;
 use versions::{Scope, SharedVersions, Snapshot, Versions};
 
-/// Older changes are committed without a sync, as a real journal's are after some seconds.
-const MAX_JOURNAL_LENGTH: usize = 100;
 const UNREADABLE: &str = "the supervisor cannot read the file";
 
 /// The device and the inode.
@@ -72,24 +74,6 @@ pub fn name_file(path: &Path) -> String {
     let folder = std::env::current_dir().unwrap_or_default();
     let in_project = || path.strip_prefix(folder.with_file_name("dscheck-project"));
     path.strip_prefix(&folder).or_else(|_| in_project()).unwrap_or(path).to_string_lossy().into_owned()
-}
-
-/// An entry of the journal. Its paths are absolute, and lead through no symbolic link.
-pub enum Change {
-    Creation(PathBuf),
-    Rename {
-        from: PathBuf,
-        to: PathBuf,
-        replaced: Option<Box<ReplacedFile>>,
-    },
-    /// A change of a file's length or allocated space, with the content that is durable once it is committed.
-    Resize(Snapshot),
-}
-
-/// The file that a rename has overwritten, which comes back if the rename is undone.
-pub struct ReplacedFile {
-    versions: SharedVersions,
-    metadata: Metadata,
 }
 
 /// What becomes durable when a sync ends.
@@ -109,16 +93,25 @@ pub struct Disk {
     folders: Vec<PathBuf>,
     /// The layers of one of those folders, if it has any.
     pub overlay: Option<Overlay>,
+    /// The folder of a crash test. The others then count as different file systems, and are not followed.
+    pub tested_folder: Option<PathBuf>,
     /// The files that the program has opened for writing since the last power loss. All others are durable.
     files: HashMap<FileId, SharedVersions>,
     /// The files that lose nothing. Without the rule `syncs_ranges`, any synchronous descriptor causes that.
     write_through: HashSet<FileId>,
     /// Why the model keeps data of a file that a real power loss might take.
     spared: HashMap<FileId, &'static str>,
+    /// The same for names that may no longer exist.
+    spared_names: SparedFiles,
     /// The files whose syncs have failed since the program's start.
     sync_errors: HashMap<FileId, SyncError>,
     /// The changes that are not durable yet, with their sequence numbers.
     journal: VecDeque<(u64, Change)>,
+    /// The size of the files that those changes have deleted or overwritten.
+    removed_bytes: u64,
+    dependencies: HashMap<FileId, Dependency>,
+    /// The overwrites that have reached only the disk's volatile cache. A sync of any file flushes that.
+    cached: HashMap<FileId, Snapshot>,
     /// The last sequence number that was given out. Entries of the journal and snapshots share this counter.
     last_sequence: u64,
     /// Without `journals_names`, there is no journal, no unsynced data is kept, and any file may be mapped.
@@ -140,6 +133,11 @@ impl Disk {
         self.folders.iter().any(|folder| path.starts_with(folder))
     }
 
+    /// Returns whether a power loss can take back changes at this path.
+    pub fn follows(&self, path: &Path) -> bool {
+        self.tested_folder.as_ref().map_or_else(|| self.contains(path), |folder| path.starts_with(folder))
+    }
+
     /// Begins to follow a regular file that is about to change. If it cannot be read, it loses nothing.
     pub fn track(&mut self, path: &Path, metadata: &Metadata) {
         if metadata.is_file() && !self.files.contains_key(&identify(metadata)) {
@@ -155,6 +153,7 @@ impl Disk {
         let id = identify(metadata);
         self.files.remove(&id);
         self.sync_errors.remove(&id);
+        self.cached.remove(&id);
         if self.rules.syncs_ranges {
             self.write_through.remove(&id);
             self.spared.remove(&id);
@@ -186,7 +185,8 @@ impl Disk {
     }
 
     /// Notes a write to these bytes, or to unknown ones if `bytes` is `None`.
-    pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<&Range<u64>>) {
+    pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<&Range<u64>>, now: Time) {
+        self.note_modification_time(metadata, now);
         self.note_change(metadata, |versions| match bytes {
             Some(bytes) => versions.note_write(bytes),
             None => {
@@ -197,17 +197,40 @@ impl Disk {
     }
 
     /// Notes a write whose own sync follows, so that it leaves no data at risk.
-    pub fn note_synchronous_write(&mut self, metadata: &Metadata, bytes: &Range<u64>) {
+    pub fn note_synchronous_write(&mut self, metadata: &Metadata, bytes: &Range<u64>, now: Time) {
+        self.note_modification_time(metadata, now);
         if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().change_sequence = self.last_sequence;
             versions.borrow_mut().note_write(bytes);
         }
+    }
+
+    /// A new modification time is a change of the inode, which a full sync commits.
+    fn note_modification_time(&mut self, metadata: &Metadata, now: Time) {
+        let id = identify(metadata);
+        if self.files.get(&id).is_some_and(|versions| versions.borrow_mut().stamp(now)) {
+            self.add_dependency(id, SyncKind::Full, self.last_sequence);
+        }
+    }
+
+    /// Notes that the disk's cache has got these bytes. New blocks still need a sync of their own file.
+    pub fn note_cached(&mut self, path: &Path, metadata: &Metadata, bytes: Range<u64>) -> io::Result<()> {
+        let id = identify(metadata);
+        let bytes = bytes.start..bytes.end.min(metadata.len());
+        if self.files.get(&id).is_some_and(|versions| versions.borrow().needs_no_metadata(&bytes)) {
+            let snapshot = self.take_snapshot(path, Scope::Sync(bytes))?;
+            self.cached.extend(snapshot.map(|snapshot| (id, snapshot)));
+        }
+        Ok(())
     }
 
     /// A change of a write-through file is also a sync, and so commits the journal.
     fn note_change(&mut self, metadata: &Metadata, change: impl FnOnce(&mut Versions)) {
         if let Some(versions) = self.files.get(&identify(metadata)) {
-            versions.borrow_mut().write_sequence = Some(self.last_sequence);
-            change(&mut versions.borrow_mut());
+            let mut versions = versions.borrow_mut();
+            versions.write_sequence = Some(self.last_sequence);
+            versions.change_sequence = self.last_sequence;
+            change(&mut versions);
         }
         if self.write_through.contains(&identify(metadata)) {
             self.commit_journal();
@@ -229,8 +252,25 @@ impl Disk {
         !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
     }
 
+    /// Notes that `fallocate` has reserved space for these bytes.
+    pub fn note_reservation(&mut self, metadata: &Metadata, bytes: Range<u64>) {
+        if let Some(versions) = self.files.get(&identify(metadata)).filter(|_| self.tested_folder.is_some()) {
+            versions.borrow_mut().reserved.push(bytes);
+        }
+    }
+
+    pub fn is_reserved(&self, metadata: &Metadata, block: u64) -> bool {
+        self.files.get(&identify(metadata)).is_some_and(|versions| versions.borrow().is_reserved(block))
+    }
+
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
-        let scope = if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout };
+        let scope = if self.rules.limits_syncs {
+            Scope::Length
+        } else if self.rules.syncs_ranges {
+            Scope::LengthAndAppends
+        } else {
+            Scope::Layout
+        };
         self.record_resize(path, metadata, scope);
     }
 
@@ -240,62 +280,25 @@ impl Disk {
     }
 
     fn record_resize(&mut self, path: &Path, metadata: &Metadata, scope: Scope) {
-        self.note_change(metadata, |versions| versions.has_unknown_change = true);
+        self.note_change(metadata, |versions| {
+            versions.has_unknown_change = true;
+            let end = if matches!(scope, Scope::Layout) { 0 } else { metadata.len() };
+            versions.reserved.retain_mut(|bytes| {
+                bytes.end = bytes.end.min(end);
+                !bytes.is_empty()
+            });
+        });
         if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
             return;
         }
         match self.take_snapshot(path, scope) {
-            Ok(Some(snapshot)) => self.record(Change::Resize(snapshot)),
+            Ok(Some(snapshot)) => {
+                self.files[&identify(metadata)].borrow_mut().resize_sequence = snapshot.sequence;
+                self.record(Change::Resize(fs::canonicalize(path).unwrap_or_default(), snapshot));
+                self.add_dependency(identify(metadata), SyncKind::Data, self.last_sequence);
+            }
             Ok(None) => {}
             Err(_) => self.set_write_through(metadata, UNREADABLE),
-        }
-    }
-
-    /// Describes a rename that is about to happen. Returns `None` if it could not be undone.
-    ///
-    /// To undo a rename that overwrites a file, `undo_rename` recreates that file from its durable
-    /// content. That is faithful only for a readable regular file with no other hard link.
-    pub fn prepare_rename(&mut self, from: PathBuf, to: PathBuf) -> Option<Change> {
-        let replaced = match to.symlink_metadata() {
-            Err(_) => None,
-            Ok(metadata) if metadata.nlink() == 1 && self.rules.journals_names => {
-                self.track(&to, &metadata);
-                let versions = self.files.get(&identify(&metadata))?.clone();
-                // All of a write-through file is durable, but its saved copy may be outdated.
-                if self.write_through.contains(&identify(&metadata)) {
-                    self.take_snapshot(&to, Scope::Sync(ALL_BYTES)).ok()??.commit();
-                }
-                Some(Box::new(ReplacedFile { versions, metadata }))
-            }
-            Ok(_) => return None,
-        };
-        Some(Change::Rename { from, to, replaced })
-    }
-
-    pub fn record(&mut self, change: Change) {
-        if !self.rules.journals_names {
-            return self.commit_journal();
-        }
-        self.last_sequence += 1;
-        self.journal.push_back((self.last_sequence, change));
-        self.commit_oldest(self.journal.len().saturating_sub(MAX_JOURNAL_LENGTH));
-    }
-
-    /// Notes a change that cannot be undone, such as a deletion. It is durable at once. Changes become
-    /// durable in order, so the whole journal is committed with it.
-    pub fn record_irreversible(&mut self) {
-        self.commit_journal();
-    }
-
-    fn commit_journal(&mut self) {
-        self.commit_oldest(self.journal.len());
-    }
-
-    fn commit_oldest(&mut self, count: usize) {
-        for (_, change) in self.journal.drain(..count) {
-            if let Change::Resize(snapshot) = change {
-                snapshot.commit();
-            }
         }
     }
 
@@ -307,28 +310,42 @@ impl Disk {
     }
 
     /// Notes the present content of these parts of files. Later changes do not become durable with the sync.
-    pub fn begin_sync(&mut self, ranges: &[(PathBuf, Range<u64>)]) -> io::Result<PendingSync> {
-        let mut snapshots = Vec::new();
+    ///
+    /// A path may also be that of a folder.
+    pub fn begin_sync(
+        &mut self,
+        ranges: &[(PathBuf, Range<u64>)],
+        kind: SyncKind,
+    ) -> io::Result<PendingSync> {
+        let mut sync = PendingSync::default();
         for (path, bytes) in ranges {
-            snapshots.extend(self.take_snapshot(path, Scope::Sync(bytes.clone()))?);
-            if *bytes == ALL_BYTES && !self.spared.is_empty() {
-                let id = identify(&path.metadata()?);
-                if !self.write_through.contains(&id) {
-                    self.spared.remove(&id);
-                }
+            let id = identify(&path.metadata()?);
+            if let Some(snapshot) = self.take_snapshot(path, Scope::Sync(bytes.clone()))? {
+                self.add_dependency(id, SyncKind::Data, snapshot.growth_sequence);
+                sync.snapshots.push(snapshot);
             }
+            if *bytes == ALL_BYTES && !self.write_through.contains(&id) {
+                self.spared.remove(&id);
+            }
+            sync.sequence = sync.sequence.max(self.find_dependency(id, kind));
         }
-        Ok(PendingSync { snapshots, sequence: self.last_sequence, ..PendingSync::default() })
+        if !self.rules.limits_syncs {
+            sync.sequence = self.last_sequence;
+        }
+        self.cached.retain(|_, snapshot| !snapshot.is_committed());
+        sync.snapshots.extend(self.cached.values().cloned());
+        Ok(sync)
     }
 
     pub fn begin_sync_of_all(&mut self) -> io::Result<PendingSync> {
         let ranges: Vec<_> = self.list_files().into_iter().map(|(path, _)| (path, ALL_BYTES)).collect();
-        self.begin_sync(&ranges)
+        let sync = self.begin_sync(&ranges, SyncKind::Full)?;
+        Ok(PendingSync { sequence: self.last_sequence, ..sync })
     }
 
     /// Returns the result of the call, which is a negative `errno` if the sync has failed.
     pub fn end_sync(&mut self, sync: PendingSync) -> i64 {
-        self.commit_oldest(self.journal.partition_point(|(sequence, _)| *sequence <= sync.sequence));
+        self.commit_oldest(self.count_entries_up_to(sync.sequence));
         sync.snapshots.into_iter().for_each(Snapshot::commit);
         let Some(error) = sync.error else { return sync.result };
         self.note_reported(&error);

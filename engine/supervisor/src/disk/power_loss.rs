@@ -11,22 +11,26 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io;
-use std::os::unix::fs::{MetadataExt, fchown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use dscheck_util::random::Random;
 
 use super::content::Content;
-use super::{Change, Disk, ReplacedFile, identify, name_file};
-use crate::Rules;
+use super::journal::{Removed, RemovedKind};
+use super::versions::{SharedVersions, Versions};
+use super::{Change, Disk, identify, name_file};
+use crate::{Rules, os};
 
 /// One power loss in so many may keep unsynced data.
 const KEEPS_DATA_ONE_IN: usize = 3;
 /// In such a power loss, one file in so many of those that have grown keeps only its length.
 const KEEPS_ONLY_LENGTH_ONE_IN: usize = 4;
+/// This share of the other power losses discards all data. The rest keeps what was overwritten in place.
+const DISCARDS_OVERWRITES_SHARE: f64 = 0.75;
 
 /// The files of which the model keeps data that a real disk might lose, by their names, with the reasons.
 pub type SparedFiles = BTreeMap<String, &'static str>;
@@ -43,15 +47,30 @@ impl Disk {
         let mut random = Random::new(seed, 0);
         let keeps_data = random.one_in(KEEPS_DATA_ONE_IN) && self.rules.journals_names;
         // An append changes the file's length, and a real journal would have that change after the earlier
-        // ones. Appends are not in this journal, so unsynced data is kept only together with the whole
+        // ones. Appends are not in this journal, so appended data is kept only together with the whole
         // journal. Otherwise, nothing of the journal survives, or a random prefix, or all.
         let length = self.journal.len();
         let some = random.below(length + 1);
         let kept = if keeps_data { length } else { random.pick(&[0, some, length]) };
         let count = self.shorten_journal(kept);
         self.commit_journal();
-        let count = count + self.discard_data(keeps_data.then_some(&mut random), spared)?;
+        let rules = self.rules;
+        let keeps_overwrites = rules.limits_syncs && random.fraction() >= DISCARDS_OVERWRITES_SHARE;
+        let choose = |versions: &Versions| {
+            let (durable, present) = (&versions.durable, &versions.latest);
+            if durable == present {
+                durable.clone()
+            } else if keeps_data {
+                draw_survivor(durable, present, rules, &mut random)
+            } else if keeps_overwrites && !versions.has_pending_resize() {
+                Rc::new(durable.overwrite_with(present))
+            } else {
+                durable.clone()
+            }
+        };
+        let count = count + self.discard_data(choose, spared)?;
         self.files.clear();
+        self.cached.clear();
         self.spared.retain(|id, _| self.write_through.contains(id));
         Ok(count)
     }
@@ -62,14 +81,17 @@ impl Disk {
     fn shorten_journal(&mut self, length: usize) -> usize {
         let mut count = 0;
         while self.journal.len() > length {
-            let result = match self.journal.pop_back() {
-                // A folder may hold sockets and named pipes, which are not in the journal.
-                Some((_, Change::Creation(path))) => {
-                    fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path))
+            let result = match self.journal.pop_back().map(|(_, change)| change) {
+                Some(Change::Creation(path)) => remove(&path),
+                Some(Change::Deletion(path, removed)) => self.restore(&path, *removed),
+                Some(Change::Rename { from, to, replaced }) => fs::rename(&to, from)
+                    .and_then(|()| replaced.map_or(Ok(()), |removed| self.restore(&to, *removed))),
+                Some(Change::Exchange(one, other)) => os::exchange(&one, &other),
+                Some(Change::Mode { names, old_mode }) => {
+                    fs::set_permissions(&names[0], Permissions::from_mode(old_mode))
                 }
-                Some((_, Change::Rename { from, to, replaced })) => self.undo_rename(&from, &to, replaced),
                 // A `Resize` is only dropped. `discard_data` restores the file's content and length.
-                _ => continue,
+                Some(Change::Resize(..)) | None => continue,
             };
             if result.is_err() {
                 break;
@@ -79,26 +101,44 @@ impl Disk {
         count
     }
 
-    /// Moves a file back, and recreates the file that it had overwritten, with that one's durable content.
-    fn undo_rename(&mut self, from: &Path, to: &Path, replaced: Option<Box<ReplacedFile>>) -> io::Result<()> {
-        fs::rename(to, from)?;
-        let Some(replaced) = replaced else { return Ok(()) };
-        let ReplacedFile { versions, metadata } = *replaced;
-        let file = File::create_new(to)?;
+    /// Recreates what a deletion or a rename has removed.
+    fn restore(&mut self, path: &Path, Removed { metadata, kind }: Removed) -> io::Result<()> {
+        _ = fs::remove_file(path); // a socket or a named pipe may have taken the name
+        match kind {
+            RemovedKind::File(versions) => match self.find_other_name(&versions, &metadata) {
+                Some(other) => return fs::hard_link(other, path),
+                None => self.restore_file(path, versions, &metadata)?,
+            },
+            RemovedKind::Link(target) => symlink(target, path)?,
+            RemovedKind::Folder => fs::create_dir(path)?,
+        }
+        _ = lchown(path, Some(metadata.uid()), Some(metadata.gid()));
+        if metadata.is_symlink() { Ok(()) } else { fs::set_permissions(path, metadata.permissions()) }
+    }
+
+    /// Returns a present name of a file that had several when `metadata` was read.
+    fn find_other_name(&self, versions: &SharedVersions, metadata: &Metadata) -> Option<PathBuf> {
+        if metadata.nlink() == 1 {
+            return None;
+        }
+        let is_same =
+            |found: &Metadata| self.files.get(&identify(found)).is_some_and(|one| Rc::ptr_eq(one, versions));
+        self.list_files().into_iter().find(|(_, found)| is_same(found)).map(|(path, _)| path)
+    }
+
+    /// Creates a file with its durable content.
+    fn restore_file(&mut self, path: &Path, versions: SharedVersions, metadata: &Metadata) -> io::Result<()> {
+        let file = File::create_new(path)?;
         versions.borrow().durable.write(&file)?;
         versions.borrow_mut().has_unknown_change = true;
         self.files.insert(identify(&file.metadata()?), versions);
-        _ = fchown(&file, Some(metadata.uid()), Some(metadata.gid()));
-        file.set_modified(metadata.modified()?)?;
-        file.set_permissions(metadata.permissions())
+        file.set_modified(metadata.modified()?)
     }
 
-    /// Returns each file to its durable content, and counts those that changed.
-    ///
-    /// With `random`, a file may instead keep some or all of its unsynced data.
+    /// Gives each file the content that `choose` returns for it, and counts those that changed.
     fn discard_data(
         &mut self,
-        mut random: Option<&mut Random>,
+        mut choose: impl FnMut(&Versions) -> Rc<Content>,
         spared: &mut SparedFiles,
     ) -> io::Result<usize> {
         let files = self.list_files();
@@ -119,10 +159,7 @@ impl Disk {
                 }
             };
             let present = versions.borrow_mut().read(&file)?;
-            let mut survivor = versions.borrow().durable.clone();
-            if let Some(random) = random.as_deref_mut().filter(|_| survivor != present) {
-                survivor = draw_survivor(&survivor, &present, self.rules, random);
-            }
+            let survivor = choose(&versions.borrow());
             if survivor != present {
                 replace_content(&file, metadata, &survivor)?;
                 count += 1;
@@ -130,6 +167,11 @@ impl Disk {
         }
         Ok(count)
     }
+}
+
+/// A folder may hold sockets and named pipes, which are not in the journal.
+fn remove(path: &Path) -> io::Result<()> {
+    fs::remove_file(path).or_else(|_| fs::remove_dir_all(path))
 }
 
 /// Opens one of the disk's `files` for changing it, or returns why it must be left as it is: it may belong to
@@ -162,7 +204,7 @@ fn draw_survivor(
     random: &mut Random,
 ) -> Rc<Content> {
     if rules.loses_appended_data && random.one_in(KEEPS_ONLY_LENGTH_ONE_IN) {
-        if let Some(padded) = durable.pad_to(present) {
+        if let Some(padded) = durable.pad_to(present.length) {
             return Rc::new(padded);
         }
     }

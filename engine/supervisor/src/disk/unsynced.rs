@@ -4,44 +4,62 @@
 //! `state.new` and its rename to `state`, it gets:
 //!
 //! ```text
-//! journal   the creation of state.new; its rename, with the durable content of the old `state`
-//! files     `state`: empty if its data is lost, or torn, or all zeros
+//! journal   the creation of state.new; its rename, which has replaced the second file
+//! files     `state`: complete, empty, torn or all zeros
+//!           the old `state`, which has no name
 //! ```
+//!
+//! An outcome is a prefix of the journal, and for each file one of the variants that fit that prefix.
 
 use std::collections::HashMap;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::rc::Rc;
 
-use super::content::Content;
-use super::versions::SharedVersions;
-use super::{Change, Disk, FileId, SparedFiles, UNREADABLE, identify, name_file};
+use super::content::{BLOCK, Content};
+use super::journal::{Removed, RemovedKind};
+use super::versions::{Observation, SharedVersions};
+use super::{Change, Disk, SparedFiles, UNREADABLE, identify, name_file};
 
-/// The durable contents of a file, each with the number of the journal's entries that must survive for it.
-/// The numbers ascend from 0.
-pub type DurableContents = Vec<(usize, Vec<u8>)>;
-
-pub enum JournalEntry {
-    Creation(String),
-    /// `replaced` has the mode and the contents of the file that was overwritten.
-    Rename {
-        from: String,
-        to: String,
-        replaced: Option<(u32, DurableContents)>,
-    },
-    Resize,
+pub struct JournalEntry {
+    /// A member of `Kind` in `simulation/crash/power_losses.py`.
+    pub kind: &'static str,
+    pub paths: Vec<String>,
+    /// What the last path stood for before a deletion, a rename over it, or a change of its mode.
+    pub former: Option<FormerEntry>,
 }
 
+pub struct FormerEntry {
+    pub mode: u32,
+    /// The target of a symbolic link; otherwise empty.
+    pub target: Vec<u8>,
+    /// The index in `Unsynced::files` of a removed regular file.
+    pub file: Option<usize>,
+}
+
+/// A content that a power loss can leave in a file.
+pub struct Variant {
+    /// A member of `Damage` in `simulation/crash/power_losses.py`; `None` for the present content.
+    pub damage: Option<&'static str>,
+    /// The numbers of surviving entries of the journal with which it is possible.
+    pub prefixes: Range<usize>,
+    /// An index in `UnsyncedFile::contents`.
+    pub content: usize,
+}
+
+#[derive(Default)]
 pub struct UnsyncedFile {
-    /// It has several if it has hard links.
+    /// It has several if it has hard links, and none if it was removed.
     pub names: Vec<String>,
-    pub durable: DurableContents,
-    /// The torn writes with the first, the middle and the last cut. They need the whole journal.
-    pub torn: Vec<Vec<u8>>,
-    /// The present length without the unsynced data, if the file has grown. It needs the whole journal too.
-    pub zeroed: Option<Vec<u8>>,
+    /// For each prefix, the first that fits keeps most, and the last is durable. Some may be equal.
+    pub variants: Vec<Variant>,
+    pub contents: Vec<Vec<u8>>,
+    /// Whether some versions, or some offsets of tears and lost blocks, are left out.
+    pub is_sampled: bool,
 }
 
 #[derive(Default)]
@@ -50,89 +68,211 @@ pub struct Unsynced {
     pub files: Vec<UnsyncedFile>,
 }
 
+/// The prefixes of the journal that leave a file the same durable content. A `Resize` begins a new epoch.
+struct Epoch {
+    prefixes: Range<usize>,
+    /// The sequence number of the snapshot from which that content came.
+    sequence: u64,
+    durable: Rc<Content>,
+    /// The length that the next `Resize` sets, if there is one.
+    next_length: Option<u64>,
+}
+
+/// The described files, and their indices by the addresses of their versions.
+#[derive(Default)]
+struct FileList {
+    files: Vec<UnsyncedFile>,
+    indices: HashMap<usize, usize>,
+}
+
 impl Disk {
-    /// Describes the journal, and those files below `folder` that a power loss could change.
-    pub fn describe_unsynced(&self, folder: &Path, spared: &mut SparedFiles) -> io::Result<Unsynced> {
+    /// Describes the journal, and those files of the tested folder that a power loss could change.
+    pub fn describe_unsynced(&self, spared: &mut SparedFiles) -> io::Result<Unsynced> {
         if self.keeps_everything {
             return Ok(Unsynced::default());
         }
-        let journal = self.journal.iter().map(|(_, change)| self.describe_change(change)).collect();
-        let mut files: Vec<UnsyncedFile> = Vec::new();
-        let mut indices: HashMap<FileId, usize> = HashMap::new();
-        for (path, metadata) in self.list_files().iter().filter(|(path, _)| path.starts_with(folder)) {
-            let id = identify(metadata);
+        spared.extend(self.spared_names.clone());
+        let mut list = FileList::default();
+        for (path, metadata) in self.list_files().into_iter().filter(|(path, _)| self.follows(path)) {
+            let id = identify(&metadata);
             if let Some(reason) = self.spared.get(&id) {
-                spared.insert(name_file(path), reason);
+                spared.insert(name_file(&path), reason);
             }
             let Some(versions) = self.files.get(&id).filter(|_| !self.write_through.contains(&id)) else {
                 continue;
             };
-            if let Some(&index) = indices.get(&id) {
-                files[index].names.push(name_file(path));
-                continue;
-            }
-            let Ok(file) = File::open(path) else {
-                spared.insert(name_file(path), UNREADABLE);
+            let Ok(file) = File::open(&path) else {
+                spared.insert(name_file(&path), UNREADABLE);
                 continue;
             };
-            if let Some(description) = self.describe_file(path, &file, versions)? {
-                indices.insert(id, files.len());
-                files.push(description);
+            versions.borrow_mut().observe(&file, self.last_sequence)?;
+            if !versions.borrow().is_durable() {
+                let index = self.add_file(&mut list, versions);
+                list.files[index].names.push(name_file(&path));
             }
         }
-        Ok(Unsynced { journal, files })
+        let journal =
+            self.journal.iter().map(|(_, change)| self.describe_change(change, &mut list)).collect();
+        Ok(Unsynced { journal, files: list.files })
     }
 
-    fn describe_change(&self, change: &Change) -> JournalEntry {
-        match change {
-            Change::Creation(path) => JournalEntry::Creation(name_file(path)),
-            Change::Rename { from, to, replaced } => JournalEntry::Rename {
-                from: name_file(from),
-                to: name_file(to),
-                replaced: replaced
-                    .as_ref()
-                    .map(|old| (old.metadata.mode(), to_bytes(&self.list_durable(&old.versions)))),
-            },
-            Change::Resize(_) => JournalEntry::Resize,
+    /// Returns the index of a file, which is described only once.
+    fn add_file(&self, list: &mut FileList, versions: &SharedVersions) -> usize {
+        *list.indices.entry(Rc::as_ptr(versions).addr()).or_insert_with(|| {
+            list.files.push(self.describe_file(versions));
+            list.files.len() - 1
+        })
+    }
+
+    fn describe_change(&self, change: &Change, list: &mut FileList) -> JournalEntry {
+        let mut former = change.find_removed().map(|removed| self.describe_removed(removed, list));
+        let (kind, paths): (_, Vec<&Path>) = match change {
+            Change::Creation(path) => ("CREATION", vec![path]),
+            Change::Deletion(path, _) => ("DELETION", vec![path]),
+            Change::Rename { from, to, .. } => ("RENAME", vec![from, to]),
+            Change::Exchange(one, other) => ("EXCHANGE", vec![one, other]),
+            Change::Resize(path, _) => ("RESIZE", vec![path]),
+            Change::Mode { names, old_mode } => {
+                former = Some(FormerEntry { mode: *old_mode, target: Vec::new(), file: None });
+                ("MODE", names.iter().map(AsRef::as_ref).collect())
+            }
+        };
+        JournalEntry { kind, paths: paths.into_iter().map(name_file).collect(), former }
+    }
+
+    fn describe_removed(&self, removed: &Removed, list: &mut FileList) -> FormerEntry {
+        let mut former = FormerEntry { mode: removed.metadata.mode(), target: Vec::new(), file: None };
+        match &removed.kind {
+            RemovedKind::File(versions) => former.file = Some(self.add_file(list, versions)),
+            RemovedKind::Link(target) => former.target = target.as_os_str().as_bytes().to_vec(),
+            RemovedKind::Folder => {}
         }
+        former
     }
 
-    /// Returns `None` for a file that every power loss leaves as it is.
-    fn describe_file(
-        &self,
-        path: &Path,
-        file: &File,
-        versions: &SharedVersions,
-    ) -> io::Result<Option<UnsyncedFile>> {
-        let present = versions.borrow_mut().read(file)?;
-        let durable = self.list_durable(versions);
-        if durable.iter().all(|(_, content)| *content == present) {
-            return Ok(None);
+    fn describe_file(&self, shared: &SharedVersions) -> UnsyncedFile {
+        let versions = shared.borrow();
+        let mut variants = Variants { present: versions.latest.clone(), ..Variants::default() };
+        let mut end = u64::MAX;
+        for epoch in self.list_epochs(shared).iter().rev() {
+            let is_in_epoch = |one: &&Observation| (epoch.sequence..end).contains(&one.sequence);
+            let observations: Vec<_> = versions.observations.iter().filter(is_in_epoch).collect();
+            self.add_variants(&mut variants, epoch, &observations);
+            end = epoch.sequence;
         }
-        let (_, last) = &durable[durable.len() - 1];
-        let cuts = last.list_cuts(&present);
-        let mut chosen: Vec<_> =
-            [cuts.first(), cuts.get(cuts.len() / 2), cuts.last()].into_iter().flatten().collect();
-        chosen.dedup();
-        Ok(Some(UnsyncedFile {
-            names: vec![name_file(path)],
-            durable: to_bytes(&durable),
-            torn: chosen.into_iter().map(|&cut| last.tear_at(&present, cut).to_bytes()).collect(),
-            zeroed: last.pad_to(&present).map(|content| content.to_bytes()),
-        }))
+        let is_sampled = variants.is_sampled || versions.has_forgotten_observation();
+        let contents = variants.contents.iter().map(Content::to_bytes).collect();
+        UnsyncedFile { names: Vec::new(), variants: variants.found, contents, is_sampled }
     }
 
-    fn list_durable(&self, versions: &SharedVersions) -> Vec<(usize, Rc<Content>)> {
-        let mut contents = vec![(0, versions.borrow().durable.clone())];
-        for (index, (_, change)) in self.journal.iter().enumerate() {
-            if let Change::Resize(snapshot) = change {
-                contents.extend(snapshot.find_content(versions).map(|content| (index + 1, content)));
+    fn list_epochs(&self, shared: &SharedVersions) -> Vec<Epoch> {
+        let (versions, end) = (shared.borrow(), self.journal.len() + 1);
+        let mut epochs = Vec::new();
+        let mut epoch = Epoch {
+            prefixes: 0..end,
+            sequence: versions.durable_sequence,
+            durable: versions.durable.clone(),
+            next_length: None,
+        };
+        // The journal may be long, and most files have no entry in it.
+        let searched = if versions.has_pending_resize() { self.journal.len() } else { 0 };
+        for index in 0..searched {
+            let (_, Change::Resize(_, snapshot)) = &self.journal[index] else { continue };
+            if let Some(durable) = snapshot.find_content(shared) {
+                epoch.prefixes.end = index + 1;
+                epoch.next_length = Some(durable.length);
+                epochs.push(epoch);
+                epoch = Epoch {
+                    prefixes: index + 1..end,
+                    sequence: snapshot.sequence,
+                    durable,
+                    next_length: None,
+                };
             }
         }
-        contents
+        epochs.push(epoch);
+        epochs
+    }
+
+    fn add_variants(&self, variants: &mut Variants, epoch: &Epoch, observations: &[&Observation]) {
+        let durable = &epoch.durable;
+        // New blocks and a greater length are recorded after the entries that came before their write.
+        let find_prefixes = |observation: &Observation| {
+            if observation.content.has_layout_of(durable) {
+                return epoch.prefixes.clone();
+            }
+            epoch.prefixes.start.max(self.count_entries_up_to(observation.growth_sequence))
+                ..epoch.prefixes.end
+        };
+        if let Some(last) = observations.last() {
+            let (new, prefixes) = (&last.content, find_prefixes(last));
+            for observation in observations.iter().rev() {
+                variants.add("OUTDATED", &find_prefixes(observation), &observation.content);
+            }
+            variants.add_tears(durable, new, &prefixes);
+            for (index, observation) in observations.iter().enumerate().rev() {
+                for old in observations[..index].iter().map(|one| &one.content).chain([durable]) {
+                    variants.add_zeros(old, &observation.content, &find_prefixes(observation));
+                }
+            }
+            variants.add("OVERWRITTEN", &epoch.prefixes, &durable.overwrite_with(new));
+        }
+        if let Some(length) = epoch.next_length {
+            // A truncation clears the rest of its last block in place, which needs no entry of the journal.
+            variants.add("CLEARED", &epoch.prefixes, &durable.clear_rest_of_block(length));
+        }
+        variants.add("LOST", &epoch.prefixes, durable);
     }
 }
 
-fn to_bytes(contents: &[(usize, Rc<Content>)]) -> DurableContents {
-    contents.iter().map(|(kept, content)| (*kept, content.to_bytes())).collect()
+#[derive(Default)]
+struct Variants {
+    present: Rc<Content>,
+    found: Vec<Variant>,
+    contents: Vec<Content>,
+    is_sampled: bool,
+}
+
+impl Variants {
+    fn add(&mut self, damage: &'static str, prefixes: &Range<usize>, content: &Content) {
+        let damage = (*content != *self.present).then_some(damage);
+        let index = self.contents.iter().position(|known| known == content).unwrap_or_else(|| {
+            self.contents.push(content.clone());
+            self.contents.len() - 1
+        });
+        self.found.push(Variant { damage, prefixes: prefixes.clone(), content: index });
+    }
+
+    /// Adds the lengths that an append can have without its data. ext4 records at once what fits into the last
+    /// block.
+    fn add_zeros(&mut self, old: &Content, new: &Content, prefixes: &Range<usize>) {
+        for length in [new.length, new.length.min(old.length.next_multiple_of(BLOCK))] {
+            if let Some(padded) = old.pad_to(length) {
+                self.add("ZEROED", prefixes, &padded);
+            }
+        }
+    }
+
+    /// Adds the torn writes, and the contents that lack one block but have all later changes.
+    fn add_tears(&mut self, old: &Content, new: &Content, prefixes: &Range<usize>) {
+        let cuts = old.list_cuts(new);
+        for cut in pick_three(&cuts) {
+            self.add("TORN", prefixes, &old.tear_at(new, cut));
+        }
+        let blocks = old.list_overtaken_blocks(new);
+        for index in pick_three(&blocks) {
+            let mut content = new.clone();
+            content.copy_block(old, index);
+            self.add("REORDERED", prefixes, &content);
+        }
+        self.is_sampled |= cuts.len() > 3 || blocks.len() > 1;
+    }
+}
+
+/// Returns the first item, the one in the middle, and the last.
+fn pick_three(items: &[u64]) -> Vec<u64> {
+    let mut chosen: Vec<_> =
+        [items.first(), items.get(items.len() / 2), items.last()].into_iter().flatten().copied().collect();
+    chosen.dedup();
+    chosen
 }

@@ -24,9 +24,25 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use super::content::{BLOCK, Content};
+use crate::clock::{SECOND, Time};
 
 /// The range of a sync of the whole file.
 pub const ALL_BYTES: Range<u64> = 0..u64::MAX;
+
+/// So many unsynced versions of a file are remembered.
+const MAX_OBSERVATIONS: usize = 4;
+/// A write that follows another within this time may leave the modification time as it is. That is the
+/// resolution of ext4 with small inodes.
+const TIME_RESOLUTION: Time = SECOND;
+
+/// An unsynced version of a file.
+pub struct Observation {
+    pub content: Rc<Content>,
+    /// The last sequence number that had been given out when it was read.
+    pub sequence: u64,
+    /// The value of `Versions::growth_sequence` then.
+    pub growth_sequence: u64,
+}
 
 /// A file has several owners. The disk's journal of changes to folders, and any unfinished sync, refer to it
 /// even after it has lost its name.
@@ -37,15 +53,29 @@ pub struct Versions {
     /// The content that survives any power loss.
     pub durable: Rc<Content>,
     /// The sequence number of the snapshot from which that came.
-    durable_sequence: u64,
+    pub durable_sequence: u64,
     /// The content of the last snapshot, which may not be committed yet.
     submitted: Rc<Content>,
     /// The sequence number of the last snapshot of the whole file that was committed.
     clean_sequence: u64,
     /// The last sequence number that had been given out at the file's last write that needs a sync.
     pub write_sequence: Option<u64>,
+    /// The same for its last change of any kind.
+    pub change_sequence: u64,
+    /// The same for its last write that changed its length or filled a hole.
+    growth_sequence: u64,
+    /// The sequence number of the snapshot of its last `Change::Resize`.
+    pub resize_sequence: u64,
+    /// When a write last changed its modification time for certain.
+    stamp_time: Option<Time>,
+    /// The latest versions that a crash test has seen since the durable one, the oldest first.
+    pub observations: Vec<Observation>,
+    /// The sequence number of the last observation that was dropped for lack of room.
+    forgotten_sequence: Option<u64>,
+    /// The bytes that `fallocate` has reserved. They may still look like holes.
+    pub reserved: Vec<Range<u64>>,
     /// The content when it was last read.
-    latest: Rc<Content>,
+    pub latest: Rc<Content>,
     /// The blocks that were written since then. A sync reads only these and the file's new end.
     written: BTreeSet<u64>,
     /// The failed blocks, each with the data that was not written.
@@ -78,6 +108,66 @@ impl Versions {
         self.write_sequence.is_some_and(|sequence| sequence >= self.clean_sequence)
     }
 
+    pub fn has_pending_resize(&self) -> bool {
+        self.resize_sequence > self.durable_sequence
+    }
+
+    /// Returns whether every power loss leaves the content that was last observed.
+    pub fn is_durable(&self) -> bool {
+        !self.has_pending_resize() && self.observations.is_empty()
+    }
+
+    /// Returns whether the disk can take these bytes without a change of the file's metadata.
+    pub fn needs_no_metadata(&self, bytes: &Range<u64>) -> bool {
+        !self.has_pending_resize()
+            && bytes.end <= self.durable.length
+            && self.submitted.has_layout_of(&self.durable)
+            && to_blocks(bytes).all(|index| self.durable.block(index).is_some())
+    }
+
+    /// Returns whether a write at this time changes the file's modification time for certain.
+    pub fn stamp(&mut self, now: Time) -> bool {
+        let is_due = self.stamp_time.is_none_or(|time| now - time >= TIME_RESOLUTION);
+        if is_due {
+            self.stamp_time = Some(now);
+        }
+        is_due
+    }
+
+    /// Remembers the present content, which the disk may get at any time from now on.
+    pub fn observe(&mut self, file: &File, sequence: u64) -> io::Result<()> {
+        self.date_stores(sequence);
+        let content = self.read(file)?;
+        self.observations.retain(|one| one.sequence >= self.durable_sequence);
+        let (known, known_since) = match self.observations.last() {
+            Some(last) => (&last.content, last.sequence),
+            None => (&self.durable, self.durable_sequence),
+        };
+        if content != *known || known_since < self.resize_sequence {
+            self.observations.push(Observation { content, sequence, growth_sequence: self.growth_sequence });
+        }
+        if self.observations.len() > MAX_OBSERVATIONS {
+            self.forgotten_sequence = Some(self.observations.remove(0).sequence);
+        }
+        Ok(())
+    }
+
+    pub fn has_forgotten_observation(&self) -> bool {
+        self.forgotten_sequence.is_some_and(|sequence| sequence >= self.durable_sequence)
+    }
+
+    /// A store through a mapping is not noted, and so counts as made when the file is read.
+    fn date_stores(&mut self, sequence: u64) {
+        if self.has_writable_mapping {
+            self.change_sequence = sequence;
+        }
+    }
+
+    /// Returns whether `fallocate` has reserved the block with this index.
+    pub fn is_reserved(&self, index: u64) -> bool {
+        self.reserved.iter().any(|bytes| to_blocks(bytes).contains(&index))
+    }
+
     pub fn note_write(&mut self, bytes: &Range<u64>) {
         let blocks = to_blocks(bytes);
         self.failed.retain(|index, _| !blocks.contains(index));
@@ -90,6 +180,7 @@ impl Versions {
         let length = file.metadata()?.len();
         let is_unknown = self.has_unknown_change || self.may_be_mapped;
         if is_unknown || !self.written.is_empty() || length != self.latest.length {
+            let old_layout = self.latest.layout();
             // This copies `latest` if a snapshot or `durable` shares it, so those keep their content.
             let content = Rc::make_mut(&mut self.latest);
             // All blocks from `tail` on are read again, which covers a change of length. Before `tail`, only
@@ -98,6 +189,9 @@ impl Versions {
             content.read_from(file, tail)?;
             for &index in self.written.range(..tail) {
                 content.read_block(file, index, None)?;
+            }
+            if content.layout() != old_layout {
+                self.growth_sequence = self.change_sequence;
             }
             self.written.clear();
             self.has_unknown_change = false;
@@ -134,9 +228,17 @@ impl Versions {
 
     /// Returns what the disk holds once the file's present length is recorded. As in XFS, appended blocks are
     /// written back first, but overwritten ones are not.
-    fn record_length(&mut self, file: &File) -> io::Result<Rc<Content>> {
+    fn record_length_and_appends(&mut self, file: &File) -> io::Result<Rc<Content>> {
         let mut content = self.write_back(file, &(self.submitted.length..u64::MAX))?;
         Rc::make_mut(&mut content).set_length(self.latest.length);
+        Ok(content)
+    }
+
+    /// Returns what the disk holds once only the file's length is recorded. As in ext4, appended blocks that
+    /// were not written back are holes.
+    fn record_length(&mut self, file: &File) -> io::Result<Rc<Content>> {
+        let mut content = self.submitted.clone();
+        Rc::make_mut(&mut content).set_length(self.read(file)?.length);
         Ok(content)
     }
 
@@ -156,16 +258,21 @@ pub enum Scope {
     Sync(Range<u64>),
     /// A change of the file's length.
     Length,
+    /// The same without the rule `limits_syncs`.
+    LengthAndAppends,
     /// A change that may also remove or move blocks, such as punching a hole. It takes all data with it.
     Layout,
 }
 
 /// The content of a file at one moment, which may become durable later.
+#[derive(Clone)]
 pub struct Snapshot {
     versions: SharedVersions,
     /// Numbers the snapshots in the order in which they were taken, from 1. Overlapping syncs may end in any
     /// order, and an older snapshot must not replace a newer one.
-    sequence: u64,
+    pub sequence: u64,
+    /// If it has new blocks or another length, the journal must be committed up to this number. Otherwise 0.
+    pub growth_sequence: u64,
     content: Rc<Content>,
     is_whole_file: bool,
 }
@@ -173,13 +280,17 @@ pub struct Snapshot {
 impl Snapshot {
     pub fn take(shared: &SharedVersions, file: &File, scope: Scope, sequence: u64) -> io::Result<Snapshot> {
         let mut versions = shared.borrow_mut();
+        versions.date_stores(sequence);
         let (content, is_whole_file) = match scope {
             Scope::Sync(bytes) => (versions.write_back(file, &bytes)?, bytes == ALL_BYTES),
             Scope::Length => (versions.record_length(file)?, false),
+            Scope::LengthAndAppends => (versions.record_length_and_appends(file)?, false),
             Scope::Layout => (versions.read_without_failed(file)?, true),
         };
+        let growth_sequence =
+            if content.has_layout_of(&versions.submitted) { 0 } else { versions.growth_sequence };
         versions.submitted = content.clone();
-        Ok(Snapshot { versions: shared.clone(), sequence, content, is_whole_file })
+        Ok(Snapshot { versions: shared.clone(), sequence, growth_sequence, content, is_whole_file })
     }
 
     /// Returns the content that committing it would make durable in this file, if any.
@@ -187,6 +298,10 @@ impl Snapshot {
         let applies =
             Rc::ptr_eq(&self.versions, versions) && versions.borrow().durable_sequence < self.sequence;
         applies.then(|| self.content.clone())
+    }
+
+    pub fn is_committed(&self) -> bool {
+        self.versions.borrow().durable_sequence >= self.sequence
     }
 
     pub fn commit(self) {

@@ -51,7 +51,7 @@ def crash(
         command: the program and its arguments. It runs in a copy of the folder.
         folder: the files before the command. They are never changed.
         check: a line for the shell. It runs in each damaged folder, and exits with 0 if that is intact.
-        faults: some of "kill", "power" and "disk-full"; by default all.
+        faults: some of "kill", "power", "disk-full" and "sync-error"; by default all.
         allow_vacuous: accept a pass despite its doubts.
         strict: make each warning a doubt.
         points: the most points for each fault. If the command has more, a pass is undecided.

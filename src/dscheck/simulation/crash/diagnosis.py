@@ -12,13 +12,22 @@ from collections.abc import Sequence
 from typing import Final
 
 from dscheck.common.formatting import join_first
+from dscheck.simulation.crash.contents import is_within
 from dscheck.simulation.crash.faults import Trial
-from dscheck.simulation.crash.folders import Folder, is_within
-from dscheck.simulation.crash.power_losses import Damage, PowerLoss
-from dscheck.simulation.crash.request import DISK_FULL
+from dscheck.simulation.crash.folders import Folder
+from dscheck.simulation.crash.power_losses import Damage, JournalEntry, Kind, PowerLoss
+from dscheck.simulation.crash.request import DISK_FULL, SYNC_ERROR
 from dscheck.simulation.crash.runs import DELETIONS, LINKS, MODE_CHANGES, RENAMES, Effect, Operation
 
 _NOUNS: Final = dict.fromkeys(RENAMES, "rename") | dict.fromkeys(DELETIONS, "deletion")
+_CHANGES: Final = {
+    Kind.CREATION: "creation of `{}`",
+    Kind.DELETION: "deletion of `{}`",
+    Kind.RENAME: "rename of `{}` to `{}`",
+    Kind.EXCHANGE: "exchange of `{}` and `{}`",
+    Kind.MODE: "change of the mode of `{}`",
+    Kind.RESIZE: "change of the length of `{}`",
+}
 _REPLACE: Final = "write a temporary file, fsync it, and rename it"
 
 
@@ -26,7 +35,7 @@ def describe_damage(trial: Trial, folder: Folder) -> list[str]:
     """Return what a power loss has taken, or else how the folder differs from the original."""
     loss = trial.loss
     if loss and (loss.damaged or loss.undone):
-        undone = [f"the {_name_change(paths)} was undone" for paths in loss.undone]
+        undone = [f"the {_name_change(entry)} was undone" for entry in loss.undone]
         return undone + [f"`{name}` {damage.value}" for name, damage in loss.damaged.items()]
     texts = []
     for name in folder.list_changes(trial.state.entries):
@@ -45,18 +54,29 @@ def describe_damage(trial: Trial, folder: Folder) -> list[str]:
     return texts
 
 
-def _name_change(paths: Sequence[str]) -> str:
-    return f"creation of `{paths[0]}`" if len(paths) == 1 else f"rename of `{paths[0]}` to `{paths[1]}`"
+def _name_change(entry: JournalEntry) -> str:
+    return _CHANGES[entry.kind].format(*entry.paths)
 
 
 def advise(fault: str, trial: Trial, folder: Folder) -> str:
     if fault == DISK_FULL:
         return _advise_on_full_disk(trial, folder)
+    if fault == SYNC_ERROR:
+        return _advise_on_failed_sync(trial, folder)
     if trial.loss and trial.loss.undone:
         return _advise_on_names(trial, trial.loss)
     if trial.loss and trial.loss.damaged:
         return _advise_on_data(trial, trial.loss)
     return _advise_on_atomicity(trial, folder)
+
+
+def _advise_on_failed_sync(trial: Trial, folder: Folder) -> str:
+    if trial.state.exit_status == 0:
+        return (
+            f"the command exits with 0 despite operation {trial.point.operation + 1}: stop at a failed sync, "
+            "since a second one succeeds without writing the data"
+        )
+    return _advise_on_full_disk(trial, folder)
 
 
 def _advise_on_full_disk(trial: Trial, folder: Folder) -> str:
@@ -92,16 +112,19 @@ def _advise_on_atomicity(trial: Trial, folder: Folder) -> str:
 
 
 def _advise_on_names(trial: Trial, loss: PowerLoss) -> str:
-    paths = loss.undone[0]
-    parent = os.path.dirname(paths[-1]) or "."
-    return f"fsync the folder `{parent}` after the {_name_change(paths)}, {_name_deadline(trial)}"
+    entry = loss.undone[0]
+    if entry.kind in (Kind.MODE, Kind.RESIZE):
+        target = f"`{entry.paths[0]}`"
+    else:
+        target = f"the folder `{os.path.dirname(entry.paths[-1]) or '.'}`"
+    return f"fsync {target} after the {_name_change(entry)}, {_name_deadline(trial)}"
 
 
 def _advise_on_data(trial: Trial, loss: PowerLoss) -> str:
     name, damage = next(iter(loss.damaged.items()))
     last_change, written_name = _find_last_change(trial.operations[: trial.point.operation + 1], name)
     operation = trial.operations[trial.point.operation]
-    if damage is Damage.REORDERED:
+    if damage in (Damage.REORDERED, Damage.OVERWRITTEN):
         return f"writes to `{name}` reach the disk in any order: fsync it between dependent ones"
     if last_change == trial.point.operation or (operation.effect is Effect.SYNC and name in operation.paths):
         remedy = "detect and drop an incomplete end when reading" if damage is not Damage.LOST else "recover"

@@ -11,9 +11,10 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.simulation.crash.commands import CACHE_FOLDER
+from dscheck.simulation.crash.contents import is_within
 from dscheck.simulation.crash.faults import FaultTest
-from dscheck.simulation.crash.folders import Folder, is_within
-from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER
+from dscheck.simulation.crash.folders import Folder
+from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER, SYNC_ERROR
 from dscheck.simulation.crash.runs import Run, State
 from dscheck.simulation.machines.machine import Caveats
 
@@ -22,9 +23,10 @@ _CLONE: Final = "ioctl 0x40049409"
 HIDDEN_FROM_CHECK: Final = "sees no owners, hard links, extended attributes or times that the command sets"
 _ASSUMPTIONS: Final = {
     KILL: f"one schedule of threads; no fault during the check, which {HIDDEN_FROM_CHECK}",
-    POWER: "names and lengths reach the disk in order, as on ext4 and XFS, and any sync commits them; "
-    "deletions and permissions are durable at once; a file is torn or loses a block at three offsets at most",
-    DISK_FULL: "on a full disk, overwriting, renaming and syncing succeed",
+    POWER: "changes of names, modes and lengths reach the disk in order, as on ext4 and XFS, "
+    "and so do the sectors of a block",
+    DISK_FULL: "on a full disk, overwriting and renaming succeed",
+    SYNC_ERROR: "only one sync fails, and only one that has data to write",
 }
 
 
@@ -102,7 +104,7 @@ def account_for_tests(tests: Sequence[FaultTest], stop: str) -> Account:
             left_out.append(Omission(what, count, stop or reason, remedy, may_hide_violation=True))
         if not test.failure and (count := len(test.sampled_points)):
             what = f"some outcomes of a power loss at {plural(count, 'point')}"
-            left_out.append(Omission(what, count, "many files or names were unsynced"))
+            left_out.append(Omission(what, count, "so much was unsynced that only a sample was tried"))
         if test.has_diverged:
             doubts.append(Doubt("the command's file operations differ between runs, so points were missed"))
         account += Account(left_out=tuple(left_out), untested=tuple(doubts))

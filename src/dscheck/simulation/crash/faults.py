@@ -1,7 +1,7 @@
 """Tries one fault at each chosen point, until the check fails.
 
-A kill and a power loss end the command, so one run gives their states at all points. After a full disk the
-command goes on, so each point needs a run of its own.
+A kill and a power loss end the command, so one run gives their states at all points. After a full disk or a
+failed sync the command goes on, so each point needs a run of its own.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from dscheck.common.jobs import ThreadPool
 from dscheck.simulation.crash.checks import Answer, Checker
 from dscheck.simulation.crash.machine import FolderHost
 from dscheck.simulation.crash.power_losses import PowerLoss, Unsynced
-from dscheck.simulation.crash.request import DISK_FULL, KILL
+from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER, SYNC_ERROR
 from dscheck.simulation.crash.runs import (
     DELETIONS,
     MODE_CHANGES,
@@ -42,12 +42,12 @@ class Trial(NamedTuple):
     """That of the point in the run without a fault."""
     point: Point
     operations: Sequence[Operation]
-    """Those of the run. Unless the disk was full, they include the ones that the fault has prevented."""
+    """Those of the run. After a crash, they include the ones that it has prevented."""
     state: State
     answer: Answer
     loss: PowerLoss | None = None
     has_hung: bool = False
-    """Whether the command has hung on a full disk."""
+    """Whether the command has hung after an error."""
     caveats: Caveats | None = None
     """Those of the command, if it had a run of its own."""
 
@@ -103,8 +103,7 @@ class FaultTester:
         if not untried:
             return
         chosen = choose_points(operations, points, untried, self.limit)
-        is_full = test.fault == DISK_FULL
-        jobs = self._list_full_disks(chosen) if is_full else self._list_crashes(test, set(chosen))
+        jobs = self._list_jobs(test, chosen)
         start = monotonic() - test.seconds
         with closing(jobs), closing(self._run_in_order(jobs)) as results:
             for result in results:
@@ -130,6 +129,8 @@ class FaultTester:
     def _is_candidate(self, fault: str, index: int) -> bool:
         points = self.first_run.points
         operation = self.first_run.operations[points[index].operation]
+        if fault == SYNC_ERROR:
+            return index in self.first_run.fallible_syncs
         if fault == DISK_FULL:
             return operation.effect is Effect.CHANGE and operation.call not in _NEED_NO_SPACE
         if operation.effect is Effect.OUTPUT:
@@ -156,6 +157,14 @@ class FaultTester:
         finally:
             self.host.is_cancelled.clear()
 
+    def _list_jobs(self, test: FaultTest, chosen: Sequence[int]) -> Generator[_Job, None, None]:
+        if test.fault in (KILL, POWER):
+            yield from self._list_crashes(test, set(chosen))
+            return
+        for index in chosen:
+            yield partial(self._try_full_disks if test.fault == DISK_FULL else self._try_failed_sync, index)
+            yield partial(_finish, index)
+
     def _list_crashes(self, test: FaultTest, chosen: set[int]) -> Generator[_Job, None, None]:
         known = set(test.states)
         with self.host.start(self.program, self.host.original.entries) as machine:
@@ -163,10 +172,10 @@ class FaultTester:
             for index in filter(chosen.__contains__, run.advance()):
                 if not self._has_repeated(run, index):
                     break
-                for state, loss in self._list_states(test, run, index):
+                for state, job in self._list_states(test, run, index):
                     if (key := self.checker.identify(state)) not in known:
                         known.add(key)
-                        yield partial(self._try_state, index, state, loss)
+                        yield job
                 test.caveats.update(machine.caveats)
                 chosen.remove(index)
                 yield partial(_finish, index)
@@ -178,10 +187,10 @@ class FaultTester:
             return False
         return run.operations[point.operation] == self.first_run.operations[point.operation]
 
-    def _list_states(self, test: FaultTest, run: Run, index: int) -> Iterator[tuple[State, PowerLoss | None]]:
+    def _list_states(self, test: FaultTest, run: Run, index: int) -> Iterator[tuple[State, _Job]]:
         state = run.read_state()
         if test.fault == KILL:
-            yield state, None
+            yield state, lambda: [self._try_state(index, state)]
             return
         changed = [one.paths[-1] for one in run.operations if one.effect is Effect.CHANGE]
         description, is_final = run.machine.describe_unsynced(), state.exit_status is not None
@@ -189,16 +198,33 @@ class FaultTester:
         if unsynced.is_sampled:
             test.sampled_points.add(index)
         for loss in unsynced.list_outcomes():
-            yield state._replace(entries=self.host.original.compare(loss.entries)), loss
+            yield state._replace(entries=loss.entries), partial(self._try_loss, index, state, unsynced, loss)
 
-    def _try_state(self, index: int, state: State, loss: PowerLoss | None) -> list[Trial]:
+    def _try_state(self, index: int, state: State, loss: PowerLoss | None = None) -> Trial:
         point, operations = self.first_run.points[index], self.first_run.operations
-        return [Trial(index, point, operations, state, self.checker.check(state), loss)]
+        if loss:
+            state = state._replace(entries=loss.entries)
+        return Trial(index, point, operations, state, self.checker.check(state), loss)
 
-    def _list_full_disks(self, chosen: Iterable[int]) -> Generator[_Job, None, None]:
-        for index in chosen:
-            yield partial(self._try_full_disks, index)
-            yield partial(_finish, index)
+    def _try_loss(self, index: int, state: State, unsynced: Unsynced, loss: PowerLoss) -> list[Trial]:
+        """If the check fails, bisect the journal, so that the first undone change is one that matters."""
+        trial, harmless, harmful = self._try_state(index, state, loss), 0, len(loss.undone)
+        while not trial.answer.has_passed and harmful - harmless > 1:
+            middle = (harmless + harmful) // 2
+            other = self._try_state(index, state, unsynced.lose_all(middle))
+            if other.answer.has_passed or other.answer.exit_status is None:
+                harmless = middle
+            else:
+                trial, harmful = other, middle
+        return [trial]
+
+    def _try_failed_sync(self, index: int) -> list[Trial]:
+        """The check sees the folder when the command has ended, and again after a clean reboot."""
+        with self.host.start(self.program, self.host.original.entries) as machine:
+            run = Run(self.host, machine)
+            machine.fail_sync(self.first_run.fallible_syncs[index])
+            states = [run.finish(), run.read_state_after_reboot()]
+        return [self._check_after_error(index, run, state) for state in states]
 
     def _try_full_disks(self, index: int) -> list[Trial]:
         """A write that spans blocks can fail in two ways: at once, or after its first part."""
@@ -218,11 +244,13 @@ class FaultTester:
                 if reached == index - 1:
                     machine.fill_disk(has_last_block=has_last_block)
             state = run.read_state()
+        return self._check_after_error(index, run, state), run.has_short_write
+
+    def _check_after_error(self, index: int, run: Run, state: State) -> Trial:
         errors = (number for number, one in enumerate(run.operations) if one.effect is Effect.ERROR)
         point = Point(next(errors, self.first_run.points[index].operation), is_before=True)
         answer, has_hung = self.checker.check(state), run.exit_status is None
-        trial = Trial(index, point, run.operations, state, answer, None, has_hung, machine.caveats)
-        return trial, run.has_short_write
+        return Trial(index, point, run.operations, state, answer, None, has_hung, run.machine.caveats)
 
 
 def _finish(index: int) -> list[_Finished]:

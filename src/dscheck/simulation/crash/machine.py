@@ -161,6 +161,12 @@ class FolderMachine(ServerMachine):
     def has_threads(self) -> bool:
         return bool(self._request("watch a command", ("has_threads", ())))
 
+    def count_fallible_syncs(self) -> int:
+        return int(self._request("watch a command", ("count_fallible_syncs", ())))
+
+    def fail_sync(self, number: int) -> None:
+        self._request("make a sync fail", ("fail_sync", (number,)))
+
     def fill_disk(self, *, has_last_block: bool) -> None:
         self._request("fill the disk", ("fill_disk", (has_last_block,)))
 

@@ -1,159 +1,289 @@
 """Lists the contents that a power loss can leave in the folder at one point.
 
 The supervisor's disk model says what is not durable (`engine/supervisor/src/disk/unsynced.rs`): a journal of
-changes to names and lengths, and the data of some files. These outcomes are tried, the simplest first:
+changes to names, modes and lengths, and the variants of some files' data. An outcome is a prefix of the
+journal, with one variant of each file. They are tried with the simplest first:
 
     the journal    the data
     all            all
-    all            all, except that one file has lost its data, is torn, has zeros for it, or lacks a block
+    all            all, except that one file has lost its data, or has another variant
     all            none; or only that of one file
-    each prefix    none
+    each prefix    none; or all that fits the prefix
+    each prefix    all other combinations, if they are few
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from enum import Enum
-from os.path import isabs
+import stat
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from enum import Enum, auto
+from functools import cached_property
+from itertools import product
+from math import prod
 from typing import Any, Final, NamedTuple
 
-from dscheck.simulation.crash.folders import is_within
-from dscheck.simulation.machines.server import Entries, Entry
+from dscheck.simulation.crash.contents import Content, is_within
+from dscheck.simulation.crash.selection import spread
+from dscheck.simulation.machines.server import Entry
 
-_MAX_FILES: Final = 4
-"""So many of the files that were changed last get outcomes of their own at a point."""
-_MAX_PREFIXES: Final = 8
-_BLOCK: Final = 4096
 
-Contents = Sequence[tuple[int, bytes]]
-"""The durable contents of a file, each with the number of the journal's entries that must survive for it."""
+class _Limits(NamedTuple):
+    files: int
+    """So many of the files that were changed last get outcomes of their own."""
+    prefixes: int
+    combinations: int
+
+
+_LIMITS: Final = _Limits(files=4, prefixes=8, combinations=32)
+_FINAL_LIMITS: Final = _Limits(files=4, prefixes=100, combinations=128)
+"""Once the command has ended, no later point makes up for outcomes that are left out."""
 
 
 class Damage(Enum):
     LOST = "lost its unsynced changes"
+    OUTDATED = "lost the latest of its unsynced changes"
+    OVERWRITTEN = "kept what was overwritten, but lost its new blocks"
     TORN = "kept only the first part of its unsynced changes"
     ZEROED = "kept its new length, but has zeros for the unsynced data"
     REORDERED = "kept its unsynced changes, except those of one block"
+    CLEARED = "kept its old length, but has zeros where it was truncated"
+
+
+class Kind(Enum):
+    CREATION = auto()
+    DELETION = auto()
+    RENAME = auto()
+    EXCHANGE = auto()
+    MODE = auto()
+    RESIZE = auto()
+
+
+class _Node(NamedTuple):
+    """What a name stands for."""
+
+    mode: int
+    content: bytes
+    file: int | None = None
+    """The index of an unsynced file, whose variant replaces `content`."""
 
 
 class JournalEntry(NamedTuple):
+    kind: Kind
     paths: Sequence[str]
-    """One for a creation, two for a rename, and none for a change of length."""
-    replaced: tuple[int, Contents] | None
-    """The mode and the contents of the file that a rename has overwritten."""
+    """Two for a rename or an exchange, and all names of the file for a change of mode."""
+    former: _Node | None
+    """What was deleted or overwritten. Of a change of mode, it has only the old mode."""
 
 
-class UnsyncedFile(NamedTuple):
+class _Variant(NamedTuple):
+    content: bytes
+    damage: Damage | None
+    prefixes: range
+    """The numbers of surviving entries of the journal with which it is possible."""
+
+
+class _File(NamedTuple):
     names: Sequence[str]
-    """It has several if it has hard links."""
-    durable: Contents
-    torn: Sequence[bytes]
-    zeroed: bytes | None
+    """It has several if it has hard links, and none if it was removed."""
+    variants: Sequence[_Variant]
+    is_sampled: bool
+
+    def list_variants(self, kept: int) -> list[_Variant]:
+        """Return those that fit a prefix. The first keeps most, and the last is durable."""
+        *others, durable = (one for one in self.variants if kept in one.prefixes)
+        distinct: dict[bytes, _Variant] = {}
+        for variant in others:
+            distinct.setdefault(variant.content, durable if variant.content == durable.content else variant)
+        found = list(distinct.values())
+        return found if found[-1:] == [durable] else [*found, durable]
 
 
 class PowerLoss(NamedTuple):
     """One outcome."""
 
-    entries: Entries
+    entries: Content
     damaged: Mapping[str, Damage]
-    """By the names that the files had before the power loss."""
-    undone: Sequence[Sequence[str]] = ()
-    """The paths of each creation and rename that was taken back, the earliest first."""
+    """By one of the names that each file has after the power loss."""
+    undone: Sequence[JournalEntry] = ()
+    """The earliest comes first."""
 
 
-class Unsynced(NamedTuple):
-    present: Entries
-    journal: Sequence[JournalEntry]
-    files: Sequence[UnsyncedFile]
-    """The one that was changed last comes first."""
-    is_final: bool
-    """Whether the command has ended. No later point then makes up for outcomes that are left out."""
+class _Prefix(NamedTuple):
+    """The names that a prefix of the journal leaves, and the variants that their files can have."""
+
+    length: int
+    nodes: Mapping[str, _Node | None]
+    variants: Mapping[int, Sequence[_Variant]]
+
+    def choose_most(self) -> dict[int, _Variant]:
+        return {file: variants[0] for file, variants in self.variants.items()}
+
+    def choose_least(self) -> dict[int, _Variant]:
+        return {file: variants[-1] for file, variants in self.variants.items()}
+
+
+class Unsynced:
+    """What a power loss can take at one point."""
+
+    def __init__(
+        self,
+        present: Content,
+        journal: Sequence[JournalEntry],
+        files: Sequence[_File],
+        changed: Sequence[str],
+        limits: _Limits,
+    ) -> None:
+        self._present, self._journal, self._files, self._limits = present, journal, files, limits
+        self._order = {name: index for index, name in enumerate(changed)}
 
     @classmethod
-    def parse(cls, description: Any, present: Entries, changed: Sequence[str], *, is_final: bool) -> Unsynced:
-        """`changed` has the path of each change so far."""
-        journal, files = description
-        order = {name: index for index, name in enumerate(changed)}
-        known = [file for file in map(UnsyncedFile._make, files) if present.keys() >= set(file.names)]
-        known.sort(key=lambda file: -max(order.get(name, -1) for name in file.names))
-        return cls(present, list(map(JournalEntry._make, journal)), known, is_final)
+    def parse(cls, description: Any, present: Content, changed: Sequence[str], *, is_final: bool) -> Unsynced:
+        """`changed` has the path of each change so far, and `is_final` says whether the command has ended."""
+        journal = [
+            JournalEntry(Kind[kind], paths, former and _Node(*former))
+            for kind, paths, former in description[0]
+        ]
+        files = [_parse_file(*file) for file in description[1]]
+        return cls(present, journal, files, changed, _FINAL_LIMITS if is_final else _LIMITS)
 
     @property
     def is_sampled(self) -> bool:
-        """Whether `list_outcomes` leaves out some files or prefixes."""
-        return len(self.files) > _MAX_FILES or len(self._list_prefixes()) < len(self.journal)
+        """Whether `list_outcomes` leaves out some prefixes, variants or combinations."""
+        if len(self._prefixes) <= len(self._journal) or not self._has_few_combinations():
+            return True
+        return any(file.is_sampled for file in self._files)
 
     def list_outcomes(self) -> Iterator[PowerLoss]:
-        yield PowerLoss(self.present, {})
-        recent, whole = self.files[:_MAX_FILES], len(self.journal)
+        """Some may be equal."""
+        whole, *shorter = self._prefixes
+        most, least = whole.choose_most(), whole.choose_least()
+        recent = sorted(whole.variants, key=self._find_last_change, reverse=True)[: self._limits.files]
+        yield self._build(whole, most)
         for file in recent:
-            yield self._lose_data([file], whole)
+            yield self._build(whole, most | {file: least[file]})
         for file in recent:
-            for torn in file.torn:
-                yield self._damage(file, torn, Damage.TORN)
-            if file.zeroed is not None:
-                yield self._damage(file, file.zeroed, Damage.ZEROED)
-            for content in _lose_blocks(
-                _find_durable(file.durable, whole), self.present[file.names[0]].content
-            ):
-                yield self._damage(file, content, Damage.REORDERED)
-        yield self._lose_data(self.files, whole)
+            for variant in whole.variants[file][1:-1]:
+                yield self._build(whole, most | {file: variant})
+        yield self._build(whole, least)
         for file in recent:
-            yield self._lose_data([other for other in self.files if other is not file], whole)
-        for kept in self._list_prefixes():
-            yield self._lose_data(self.files, kept)
+            yield self._build(whole, least | {file: most[file]})
+        for prefix in shorter:
+            yield self._build(prefix, prefix.choose_least())
+            yield self._build(prefix, prefix.choose_most())
+        if self._has_few_combinations():
+            for prefix in self._prefixes:
+                for variants in product(*prefix.variants.values()):
+                    yield self._build(prefix, dict(zip(prefix.variants, variants, strict=True)))
 
-    def _list_prefixes(self) -> list[int]:
-        """Return their lengths, descending. A long journal gives only the longest ones, and 0."""
-        lengths = list(reversed(range(len(self.journal))))
-        if self.is_final or len(lengths) <= _MAX_PREFIXES:
-            return lengths
-        return [*lengths[: _MAX_PREFIXES - 1], 0]
+    def lose_all(self, undone: int) -> PowerLoss:
+        """Return the outcome without any unsynced data, and without so many entries of the journal."""
+        [prefix] = self._build_prefixes([len(self._journal) - undone])
+        return self._build(prefix, prefix.choose_least())
 
-    def _damage(self, file: UnsyncedFile, content: bytes, damage: Damage) -> PowerLoss:
-        entry = Entry(self.present[file.names[0]].mode, content)
-        return PowerLoss({**self.present, **dict.fromkeys(file.names, entry)}, {file.names[0]: damage})
+    def _find_last_change(self, file: int) -> int:
+        return max(self._order.get(name, -1) for name in self._files[file].names)
 
-    def _lose_data(self, files: Sequence[UnsyncedFile], kept: int) -> PowerLoss:
-        """Return these files to their durable content, and keep so many entries of the journal."""
-        entries, damaged = dict(self.present), {}
-        for file in files:
-            mode, present = entries[file.names[0]]
-            if (content := _find_durable(file.durable, kept)) != present:
-                entries |= dict.fromkeys(file.names, Entry(mode, content))
-                damaged[file.names[0]] = Damage.LOST
-        undone = [entry for entry in self.journal[kept:] if entry.paths and not isabs(entry.paths[0])]
-        for entry in reversed(undone):
-            entries = _undo(entries, entry, kept)
-        return PowerLoss(entries, damaged, [entry.paths for entry in undone])
+    def _has_few_combinations(self) -> bool:
+        """One for each prefix is tried anyway."""
+        count = sum(prod(map(len, prefix.variants.values())) - 1 for prefix in self._prefixes)
+        return count <= self._limits.combinations
+
+    @cached_property
+    def _prefixes(self) -> list[_Prefix]:
+        """The whole journal comes first, and the empty prefix last."""
+        return self._build_prefixes(self._choose_lengths())
+
+    def _build_prefixes(self, lengths: Collection[int]) -> list[_Prefix]:
+        names = _Names(self._present, self._files)
+        prefixes = []
+        for length in reversed(range(min(lengths), len(self._journal) + 1)):
+            if length in lengths:
+                files = (node.file for node in names.nodes.values() if node and node.file is not None)
+                variants = {file: self._files[file].list_variants(length) for file in files}
+                prefixes.append(_Prefix(length, dict(names.nodes), variants))
+            if length:
+                names.undo(self._journal[length - 1])
+        return prefixes
+
+    def _choose_lengths(self) -> set[int]:
+        """Of a long journal, half of the prefixes are the longest ones, and the others are spread over it."""
+        lengths, half = range(len(self._journal) + 1), self._limits.prefixes // 2
+        return {*lengths[-half - 1 :], *list(spread(lengths[: -half - 1]))[:half]}
+
+    def _build(self, prefix: _Prefix, variants: Mapping[int, _Variant]) -> PowerLoss:
+        changes: dict[str, Entry | None] = {}
+        damaged: dict[int, tuple[str, Damage]] = {}
+        for name, node in prefix.nodes.items():
+            if node is None or node.file is None:
+                changes[name] = node and Entry(node.mode, node.content)
+                continue
+            content, damage, _ = variants[node.file]
+            changes[name] = Entry(node.mode, content)
+            if damage:
+                damaged.setdefault(node.file, (name, damage))
+        return PowerLoss(
+            self._present.update(changes), dict(damaged.values()), self._journal[prefix.length :]
+        )
 
 
-def _find_durable(contents: Contents, kept: int) -> bytes:
-    return next(content for needed, content in reversed(contents) if needed <= kept)
-
-
-def _lose_blocks(durable: bytes, present: bytes) -> Iterator[bytes]:
-    """Yield contents in which an overwritten block is lost, and all later changes have survived.
-
-    That is the first such block, the last, or the one in the middle.
-    """
-    overwritten = range(0, min(len(durable), len(present)) - _BLOCK + 1, _BLOCK)
-    starts = [
-        start for start in overwritten if durable[start : start + _BLOCK] != present[start : start + _BLOCK]
+def _parse_file(
+    names: Sequence[str],
+    variants: Sequence[tuple[str | None, int, int, int]],
+    contents: Sequence[bytes],
+    is_sampled: bool,
+) -> _File:
+    parsed = [
+        _Variant(contents[index], Damage[damage] if damage else None, range(start, end))
+        for damage, start, end, index in variants
     ]
-    if starts and durable[starts[-1] + _BLOCK :] == present[starts[-1] + _BLOCK :]:
-        starts.pop()  # no change follows it
-    for start in dict.fromkeys(starts[:1] + starts[len(starts) // 2 :][:1] + starts[-1:]):
-        yield present[:start] + durable[start : start + _BLOCK] + present[start + _BLOCK :]
+    return _File(names, parsed, is_sampled)
 
 
-def _undo(entries: Entries, change: JournalEntry, kept: int) -> dict[str, Entry]:
-    new_name = change.paths[-1]
-    result = {name: entry for name, entry in entries.items() if not is_within(name, new_name)}
-    if len(change.paths) == 2:
-        for name in entries.keys() - result.keys():
-            result[change.paths[0] + name.removeprefix(new_name)] = entries[name]
-    if change.replaced:
-        mode, contents = change.replaced
-        result[new_name] = Entry(mode, _find_durable(contents, kept))
-    return result
+class _Names:
+    """The folder, while the entries of the journal are undone."""
+
+    def __init__(self, present: Content, files: Sequence[_File]) -> None:
+        self._present = present
+        self.nodes: dict[str, _Node | None] = {
+            name: _Node(present[name].mode, b"", index)
+            for index, file in enumerate(files)
+            for name in file.names
+            if name in present
+        }
+        """The names that differ from the present ones, or stand for unsynced files. None means removed."""
+
+    def undo(self, entry: JournalEntry) -> None:
+        first, last = entry.paths[0], entry.paths[-1]
+        match entry.kind:
+            case Kind.CREATION:
+                self._take(first)
+            case Kind.DELETION:
+                self.nodes[first] = entry.former
+            case Kind.RENAME:
+                self._put(first, self._take(last))
+                self.nodes[last] = entry.former
+            case Kind.EXCHANGE:
+                one, other = self._take(first), self._take(last)
+                self._put(first, other)
+                self._put(last, one)
+            case Kind.MODE:
+                for name in entry.paths:
+                    if (node := self._find(name)) and entry.former:
+                        self.nodes[name] = node._replace(mode=entry.former.mode)
+
+    def _find(self, name: str) -> _Node | None:
+        if name in self.nodes or name not in self._present:
+            return self.nodes.get(name)
+        return _Node(*self._present[name])
+
+    def _take(self, name: str) -> dict[str, _Node]:
+        """Remove a name and all below it. Return the nodes by what followed that name in their paths."""
+        names, top = [name], self._find(name)
+        if top and stat.S_ISDIR(top.mode):
+            names = [*self._present.list_within(name), *(one for one in self.nodes if is_within(one, name))]
+        taken = {one.removeprefix(name): node for one in names if (node := self._find(one))}
+        self.nodes.update(dict.fromkeys(names))
+        return taken
+
+    def _put(self, name: str, nodes: Mapping[str, _Node]) -> None:
+        self.nodes.update({name + rest: node for rest, node in nodes.items()})

@@ -15,10 +15,11 @@ from dscheck.common.spelling import suggest
 KILL: Final = "kill"
 POWER: Final = "power"
 DISK_FULL: Final = "disk-full"
-FAULTS: Final = (KILL, POWER, DISK_FULL)
+SYNC_ERROR: Final = "sync-error"
+FAULTS: Final = (KILL, POWER, DISK_FULL, SYNC_ERROR)
 
 _FAULTS: Final = FAULT.adapt(
-    f"One of: {', '.join(FAULTS)}.", section="Checks", choices=FAULTS, default_text="all three"
+    f"One of: {', '.join(FAULTS)}.", section="Checks", choices=FAULTS, default_text="all"
 )
 _POINTS: Final = Option(
     "Limits", "integer", "Most points for each fault. If the command has more, a pass is undecided."

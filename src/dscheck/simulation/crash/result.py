@@ -24,11 +24,16 @@ from dscheck.common.verdict import Verdict
 from dscheck.simulation.crash.diagnosis import advise, describe_damage
 from dscheck.simulation.crash.faults import FaultTest, Trial
 from dscheck.simulation.crash.folders import Folder
-from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER
+from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER, SYNC_ERROR
 from dscheck.simulation.crash.runs import Operation
 
-_NOUNS: Final = {KILL: "a kill", POWER: "a power loss", DISK_FULL: "a full disk"}
-_EVENTS: Final = {KILL: "the command is killed", POWER: "the power fails", DISK_FULL: "the disk is full"}
+_NOUNS: Final = {KILL: "a kill", POWER: "a power loss", DISK_FULL: "a full disk", SYNC_ERROR: "a failed sync"}
+_EVENTS: Final = {
+    KILL: "the command is killed",
+    POWER: "the power fails",
+    DISK_FULL: "the disk is full",
+    SYNC_ERROR: "the sync fails",
+}
 _OPERATIONS_BEFORE: Final = 7
 _OPERATIONS_AFTER: Final = 3
 _OUTPUT_LINES: Final = 5
@@ -152,7 +157,7 @@ class CrashTest(Outcome):
 
     def _describe_other_faults(self, shown: FaultTest, cause: str) -> Iterator[Fact]:
         causes = {cause}
-        for test in self._tests:
+        for test in (one for one in self._tests if one.points):
             if not test.failure:
                 text = f"passes at {plural(len(test.tried), 'point')}" if test.tried else "was not tried"
                 yield Fact(test.fault, text, "note")
@@ -272,7 +277,8 @@ def _format_operations(test: FaultTest, trial: Trial) -> Iterator[Line]:
     yield Line("bad", f"{margin}-- {_EVENTS[test.fault]} --")
     for index in range(position, end):
         yield Line(
-            "plain" if test.fault == DISK_FULL else "gone", f"  {index + 1:{width}}  {operations[index]}"
+            "plain" if test.fault in (DISK_FULL, SYNC_ERROR) else "gone",
+            f"  {index + 1:{width}}  {operations[index]}",
         )
     if end < len(operations):
         yield Line("note", f"{margin}({plural(len(operations) - end, 'later operation')})")

@@ -39,7 +39,7 @@ class Effect(Enum):
     OUTPUT = auto()
     EXIT = auto()
     ERROR = auto()
-    """A call has failed, or was cut short, because the disk is full."""
+    """A call has failed, or was cut short, because the disk is full or broken."""
 
 
 class Operation(NamedTuple):
@@ -80,14 +80,17 @@ class Run:
         self.exit_status: int | None = None
         """As in a shell, 128 plus its number stands for a signal."""
         self.has_short_write = False
+        self.fallible_syncs: dict[int, int] = {}
+        """The number of each sync that has data to write, by the index of the point before it."""
         self.log = bytearray()
         """What it has printed to both streams."""
         self._output = bytearray()
         self._written: set[str] = set()
         self._syncs: list[tuple[bytes, int]] = []
         """The data of the notice, and the operation, of each sync that has not ended."""
+        self._fallible_count = 0
         self._exists: dict[str, bool] = {}
-        """Whether each name that it has changed exists now."""
+        """Whether each name exists that the command has created or removed."""
         machine.watch()
 
     @property
@@ -112,26 +115,32 @@ class Run:
         self._written.clear()
         return State(entries, bytes(self._output), self.exit_status, self.machine.read_home())
 
+    def read_state_after_reboot(self) -> State:
+        """Return the state once the page cache is empty. Only what a failed sync had to write is lost."""
+        self.machine.kill()
+        self._written.update(path for one in self.operations for path in one.paths)
+        self._written.update(self.machine.read_folder(()).changes)
+        return self.read_state()
+
     def _read_turn(self, turn: Turn) -> None:
         for _, data in turn.log:
             self.log += data.removeprefix(_STDOUT_PREFIX)
             if data.startswith(_STDOUT_PREFIX) and data != _STDOUT_PREFIX:
                 self._add_output(data.removeprefix(_STDOUT_PREFIX))
-        if turn.disk_error:
+        segments = list(decode_segments(b"".join(chunk.data for chunk in turn.output)))
+        is_full = bool(turn.disk_error) and not any(segment.kind is Kind.SYNC for segment in segments)
+        if is_full:
             self._add(Operation(Effect.ERROR, "", remark=turn.disk_error))
-        for segment in decode_segments(b"".join(chunk.data for chunk in turn.output)):
+        for segment in segments:
             if segment.kind is Kind.CHANGE:
                 call, *paths = map(os.fsdecode, segment.data.split(b"\0"))
-                if turn.disk_error:
+                if is_full:
                     self.has_short_write = True
                     self._written.update(paths)
                 else:
                     self._add_change(call, tuple(paths))
             elif segment.kind is Kind.SYNC:
-                call, path = self.machine.describe_last_sync()
-                self._syncs.append((segment.data, len(self.operations)))
-                paths = [] if call in ("sync", "msync") else [path or "."]
-                self._add(Operation(Effect.SYNC, call, tuple(paths), _remark_on_sync(call)), is_before=True)
+                self._begin_sync(segment.data, turn.disk_error)
             elif segment.kind is Kind.SYNCED:
                 self._end_sync(segment.data)
         if turn.exit_status is not None:
@@ -164,6 +173,16 @@ class Run:
         if not is_outside:
             self._written.update(paths)
             self._add(Operation(Effect.CHANGE, call, paths, remark))
+
+    def _begin_sync(self, data: bytes, error: str) -> None:
+        self._syncs.append((data, len(self.operations)))
+        count = self.machine.count_fallible_syncs()
+        if count > self._fallible_count:
+            self.fallible_syncs[len(self.points)], self._fallible_count = count, count
+        call, path = self.machine.describe_last_sync()
+        paths = () if call in ("sync", "msync") else (path or ".",)
+        operation = Operation(Effect.SYNC, call, paths, _remark_on_sync(call))
+        self._add(Operation(Effect.ERROR, "", remark=error) if error else operation, is_before=True)
 
     def _end_sync(self, data: bytes) -> None:
         """Another thread may have renamed the file meanwhile. The oldest sync is then taken to have ended."""

@@ -22,14 +22,14 @@ def choose_points(
     for index in candidates:
         operation, is_before = points[index]
         groups[is_before, *kinds[max(0, operation - 1) : operation + 2]].append(index)
-    ranks = {index: rank for group in groups.values() for rank, index in enumerate(_spread(group))}
-    return sorted(sorted(_spread(candidates), key=ranks.__getitem__)[:limit])
+    ranks = {index: rank for group in groups.values() for rank, index in enumerate(spread(group))}
+    return sorted(sorted(spread(candidates), key=ranks.__getitem__)[:limit])
 
 
-def _spread(items: Sequence[int]) -> Iterator[int]:
+def spread(items: Sequence[int]) -> Iterator[int]:
     """Yield the items in an order whose every beginning covers them evenly.
 
-    >>> list(_spread(range(7)))
+    >>> list(spread(range(7)))
     [0, 6, 3, 1, 4, 2, 5]
     """
     yield from items[:1]
