@@ -366,7 +366,7 @@ class Slow(Model):
     ),
     "a process holds a variable in a pause": Case(
         "states without sharing",
-        "in a statement of its own",
+        "in a statement of its own, and use seen after that",
         with_set("""
     @process
     def copy(self):

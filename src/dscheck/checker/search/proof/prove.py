@@ -32,6 +32,7 @@ from dscheck.checker.search.diagnostics.accounting import (
 )
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
+from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.omissions import FAILED_ADVISORY, may_fail
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSearch
@@ -437,6 +438,7 @@ class _Prover:
                 *describe_bounds(self._model),
                 *describe_zero_budgets(self._model),
                 *describe_simplifications(self._model).assumptions,
+                *(one.text for one in review_service_uses(self._model) if not one.is_warning),
                 *(self._system.list_assumptions() if self._is_prepared else ()),
             ),
         )

@@ -35,8 +35,9 @@ def find_lost_paths(search: SearchSoFar, evidence: Evidence) -> list[LostPath]:
     for method in methods:
         found += method.explain()
     found += _explain_asymmetry(system, search.reduction)
-    slow = [cost for cost, method in zip(costs, methods, strict=True) if method.is_slow_in_python]
-    found += services.explain_costly_services(system, slow)
+    if not any(lost.fast_path is FastPath.UNSHARED_STATES for lost in found):  # that makes any service costly
+        slow = [cost for cost, method in zip(costs, methods, strict=True) if method.is_slow_in_python]
+        found += services.explain_costly_services(system, slow)
     return [lost for lost in found if lines.is_editable((lost.file, lost.line))]
 
 
@@ -73,10 +74,11 @@ def _explain_sharing(system: System) -> Iterator[LostPath]:
     names = {name_holder(holder): holder.name for holder in holders}
     _, first, second, _ = layout.sharing.conflicts[0]
     # A site is the label of a variable and a path in it, such as `Pool.queue[*].job`.
-    labels = (".".join(site.partition("[")[0].split(".")[:2]) for site in (first, second))
+    in_variables = [site for site in (first, second) if hide_frames(site) == site]
+    labels = (".".join(site.partition("[")[0].split(".")[:2]) for site in in_variables)
     variables = sorted({names[label] for label in labels if label in names})
     functions = lines.list_functions(system)
-    is_in_local = any(hide_frames(site) != site for site in (first, second))
+    is_in_local = len(in_variables) < 2
     if is_in_local and (
         line := lines.find_line(functions, partial(lines.holds_in_pause, variables=variables))
     ):
@@ -85,7 +87,7 @@ def _explain_sharing(system: System) -> Iterator[LostPath]:
             *line,
             f"a process holds {join_with_and(variables)} while it pauses, so all methods run in Python and "
             "read whole variables",
-            f"finish the call in a statement of its own, and name {join_with_and(variables)} only after it",
+            f"make the call in a statement of its own, and use {join_with_and(variables)} after that",
         )
     elif line := lines.find_line(functions, partial(lines.stores_reference, variables=variables)):
         yield LostPath(
