@@ -27,10 +27,12 @@ from dscheck import (
     var,
 )
 from dscheck.checker.notation.presentation import load_presentation
+from dscheck.checker.rules.system import System
 from dscheck.checker.stepping.browser import view
 from dscheck.checker.traces.pictures.dot import render_dot
 from dscheck.checker.traces.pictures.mermaid import render_mermaid
 from dscheck.checker.traces.pictures.page import render_evidence
+from dscheck.checker.traces.replay import Retraced
 from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.checker.traces.trace import Trace
 from dscheck.services import Deadlock, Etcd, Informer, Log, MariaDB, Postgres, Queue, Store
@@ -491,3 +493,14 @@ def test_wait_names_the_lock_that_the_engine_has_requested(product):
 def _is_waiting(engine, connection):
     session = engine.find_session(connection)
     return session is not None and bool(session.waits_for)
+
+
+def test_replay_compares_the_private_variables_of_a_service_that_lists_nothing_at_the_start():
+    class Empty(Model):
+        def setup(self):
+            [self.db] = self.make(Postgres, 1, "db")
+
+    trace = Stepper(Empty).trace
+    changed = replace(trace, listings={}, start={**trace.start, trace.internal[0]: "other"})
+    [difference] = Retraced(System(Empty()), changed).differences
+    assert difference.startswith(f"at the start {trace.internal[0]} is")

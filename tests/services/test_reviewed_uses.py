@@ -150,8 +150,8 @@ def test_a_timeout_is_not_taken_for_the_size_of_a_batch():
         async def run(self):
             await self.kafka.subscribe("g").poll(1.0)
 
-    with pytest.raises(ModelError, match=r"max_records is 1.0; .* write poll\(wait=False\)"):
-        search(Polls())
+    advice = "sets max_records to 1.0; for a timeout, write poll(wait=False)"
+    assert sum(warning.endswith(advice) for warning in search(Polls()).warnings) == 1
 
 
 def test_the_advice_for_a_needless_await_is_to_remove_it():

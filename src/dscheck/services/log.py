@@ -20,7 +20,6 @@ from asyncio import CancelledError
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from itertools import permutations, product
-from math import inf
 from typing import Any, ClassVar, Final, Literal, NamedTuple, TypeVar
 
 from dscheck import (
@@ -111,11 +110,6 @@ class Consumer:
 
         With `wait=False`, the batch may be empty even if there are records, and so it may be forever.
         """
-        if isinstance(max_records, float) and max_records != inf:
-            raise ModelError(
-                f"poll: max_records is {max_records!r}; pass an integer, or for a poll with a timeout, write "
-                "poll(wait=False)"
-            )
         if max_records is not None and max_records < 1:
             raise ModelError(f"poll: max_records is {max_records}; pass at least 1, or None for no limit")
         log = self._log

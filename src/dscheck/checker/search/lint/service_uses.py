@@ -40,6 +40,8 @@ def review_service_uses(model: Model) -> list[Remark]:
     for method in _select_process_code(model, methods):
         remarks += _find_inspections(method, services, methods)
         remarks += _review_calls(method, services, methods)
+        if any(hasattr(service, "subscribe") for service in services):
+            remarks += _find_poll_timeouts(method, methods)
     return list(dict.fromkeys(remarks))
 
 
@@ -111,6 +113,17 @@ def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Me
                     remark = service._review_call(call.func.attr, keywords, usage)  # type: ignore[attr-defined]
                 if remark is not None:
                     yield remark._replace(text=method.warn(call, remark.text))
+
+
+def _find_poll_timeouts(method: Method, methods: Sequence[Method]) -> Iterator[Remark]:
+    """The first argument of `poll` is a timeout in Kafka's clients, but a number of records in a `Log`."""
+    if any(other.node.name == "poll" for other in methods):
+        return
+    for node in method.syntax_nodes:
+        match node:
+            case ast.Call(ast.Attribute(attr="poll"), [ast.Constant(float(number)), *_]):
+                text = f"{quote(node)} sets max_records to {number}; for a timeout, write poll(wait=False)"
+                yield Remark(method.warn(node, text), is_warning=True)
 
 
 def _select_owners(
