@@ -91,6 +91,7 @@ PARTS: Final = {
     "handlers-speed": Part("races --speed --into {into}/handlers", "psql"),
     "node-bugs": Part(_detect("simulate --seed 1 --every 3 --correct-runs 6"), "go"),
     "applications": Part("applications --into {into}/libraries", "go npm redis-server etcd"),
+    "crash-folders": Part("crash_folders"),
     "languages": Part("simulation --seeds 3", "go rustc node javac"),
     "servers": Part(f"servers repeat --runs 1 {_only(*_SERVERS)}", "redis-server etcd nats-server java"),
 }

@@ -1,8 +1,8 @@
 """What the size of its folder adds to a crash test: `python -m benchmarks.crash_folders [--runs N]`.
 
-The same command replaces one small file in each folder, and all three faults are tried with one worker. The
+The same command replaces one small file in each folder, and all faults are tried with one worker. The
 CPU time is that of the whole `dscheck crash`, with its start and its scans. The folders take turns, and the
-table has the medians. The column "scans" is the part that listing the folder takes, before and after the test.
+table has the medians. The column "scans" is the time for listing the folder before and after the test.
 """
 
 from __future__ import annotations
@@ -52,13 +52,14 @@ _FOLDERS: Final[Mapping[str, Callable[[Path], None]]] = {
 
 
 def take_sample(folder: Path) -> Sample:
-    options = ("--folder", str(folder), "--check", _CHECK, "--workers", "1", "--json", "-")
-    output, cost = measure(
-        [sys.executable, "-m", "dscheck", "crash", *options, "--", *_COMMAND], capture_errors=False
-    )
+    report = folder.with_suffix(".json")
+    options = ("--folder", str(folder), "--check", _CHECK, "--workers", "1", "--json", str(report))
+    command = [sys.executable, "-m", "dscheck", "crash", *options, "--", *_COMMAND]
+    _, cost = measure(command, capture_errors=True)
+    points = sum(fault["tried"] for fault in json.loads(report.read_bytes())["faults"])
     start = process_time()
     Folder.read(folder).find_change()
-    return Sample(cost.cpu, process_time() - start, sum(one["tried"] for one in json.loads(output)["faults"]))
+    return Sample(cost.cpu, process_time() - start, points)
 
 
 def main() -> None:

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! `inodes` shows them to the program as one file system. Only the upper layer can change, so the supervisor
-//! never walks the mount itself. See "Large folders" in docs/design/crash.md.
+//! never walks the mount itself. See "The folder of a crash test" in docs/design/supervisor.md.
 
 use std::path::{Path, PathBuf};
 

@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from dscheck import DscheckError, Verdict, crash
-from dscheck.simulation.crash import faults, machine
+from dscheck.simulation.crash import faults, machine, runs
 from dscheck.simulation.crash.folders import Folder
 from support.command import dscheck
 
@@ -111,7 +111,7 @@ def test_the_files_that_no_program_changes_are_never_read(folder, overlay, monke
         file.truncate(1 << 40)
     read, original = set(), Folder.read_entry
     monkeypatch.setattr(Folder, "read_entry", lambda self, name: read.add(name) or original(self, name))
-    run(SAFE, f"{OLD_OR_NEW} && test -s huge").check()
+    run(SAFE, f"{OLD_OR_NEW} && test -s huge", "kill", "power", "disk-full").check()
     assert read == {"a"}
 
 
@@ -137,6 +137,12 @@ def test_a_command_that_writes_too_much_is_refused(folder, monkeypatch, script):
     monkeypatch.setattr(machine, "MAX_BYTES", 1 << 16)
     with pytest.raises(DscheckError, match="changes more than 64 KiB of files"):
         run(script)
+
+
+def test_a_command_that_prints_without_end_is_refused(folder, monkeypatch):
+    monkeypatch.setattr(runs, "MAX_BYTES", 1 << 16)
+    with pytest.raises(DscheckError, match="prints more than 64 KiB"):
+        run("yes")
 
 
 def test_a_large_file_of_an_overlay_counts_when_it_is_opened_for_writing(folder, overlay, monkeypatch):
@@ -195,6 +201,13 @@ def test_the_name_of_the_folder_is_a_path_if_it_fails_as_a_word(folder, script):
     result = run(script, "ls data | grep -qx a", strict=True).check()
     assert ("data", str(folder)) in [(guess.name, guess.value) for guess in result.account.guesses]
     assert not any("data" in operation for operation in result.to_json()["operations"])
+
+
+def test_a_check_that_passes_with_both_readings_of_the_name_is_undecided(folder):
+    script = "echo bad > b; rm b"
+    assert "may be a word or the folder" in run(script, "test -e a && ! grep -r bad data").sentence()
+    assert run(script, "test -e a && ! grep -r bad ./data").verdict is Verdict.VIOLATED
+    run(script, "test -e a && ! grep -r 'data' .", strict=True).check()
 
 
 def interrupt_after(points):
@@ -269,7 +282,7 @@ def test_a_checkpoint_hides_no_violation_and_no_doubt(folder):
 
 
 @pytest.mark.parametrize(
-    ("file", "part"), [("data/d/x", "the folder"), ("check.py", "a file that"), ("rules.py", "a file that")]
+    ("file", "part"), [("data/d/x", "the folder"), ("check.py", "check.py"), ("rules.py", "rules.py")]
 )
 def test_a_checkpoint_of_another_subject_is_refused(folder, file, part):
     Path("check.py").write_text("import rules\n")
@@ -278,7 +291,7 @@ def test_a_checkpoint_of_another_subject_is_refused(folder, file, part):
     run(SAFE, check, checkpoint="saved", points=1)
     with open(file, "a") as changed:
         changed.write("\n")
-    with pytest.raises(DscheckError, match=f"{part}.* has changed since the checkpoint saved"):
+    with pytest.raises(DscheckError, match=f"{part} has changed since the checkpoint saved"):
         run(SAFE, check, checkpoint="saved")
 
 

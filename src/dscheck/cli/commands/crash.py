@@ -57,6 +57,7 @@ def crash(
 
     Each fault is tried at each of its file operations, on copies of the folder. The check gets the standard
     output so far in $DSCHECK_OUTPUT, and the exit status, if there is one, in $DSCHECK_STATUS.
+    Standard input is empty. For a pipeline, write -- sh -c 'a | b > c'.
 
     \b
     For example:

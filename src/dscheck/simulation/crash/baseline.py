@@ -5,9 +5,10 @@ from __future__ import annotations
 import stat
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TypeVar
 
-from dscheck.common.account import Account, Guess
+from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
@@ -74,51 +75,68 @@ class Baseline:
 def establish_baseline(host: FolderHost, command: Sequence[str], check: str) -> Baseline:
     """Raises DscheckError if the command or the check fails."""
     folder = host.original
-    first, command_account = _choose_reading(
-        folder,
-        set(),
-        lambda resolver: _run_command(host, command, resolver),
-        is_right=lambda first, names: first.has_effect and not first.changed_names & names,
-    )
-    checker, check_account = _choose_reading(
-        folder, first.changed_names, lambda resolver: _test_check(host, check, resolver, first.final)
-    )
+    first, command_account = _read_command(host, command)
+    checker, check_account = _read_check(host, check, first)
     account = evidence.account_for_folder(folder) + first.account + command_account + check_account
     if first.has_effect:
         account += _warn_of_weak_check(checker, folder, first.final)
     return Baseline(first, checker, account)
 
 
-def _choose_reading(
-    folder: Folder,
-    new_names: set[str],
-    attempt: Callable[[CommandResolver], _Result],
-    is_right: Callable[[_Result, set[str]], bool] = lambda result, names: True,
-) -> tuple[_Result, Account]:
-    """Try a command line as it was typed, and if that goes wrong, with the folder's name as its path.
+def _read_command(host: FolderHost, command: Sequence[str]) -> tuple[FirstRun, Account]:
+    """The folder's name is a word in `git config`, and a path in `black src`.
 
-    The name is a word in `git config`, and a path in `black src`. It has gone wrong if `attempt` raises an
-    error, or if `is_right` rejects its result, given the words in question.
+    It is taken for a path if the command otherwise fails, changes nothing, or creates an entry of that name.
     """
-    literal = CommandResolver(folder.path, folder.names.keys() | new_names)
-    as_path = CommandResolver(folder.path, literal.names, reads_name_as_path=True)
+    literal, as_path = _create_resolvers(host.original, set())
+    first = _attempt(partial(_run_command, host, command, literal))
+    if not literal.kept_names:
+        return _require(first), _account_for(literal)
+    if isinstance(first, FirstRun) and first.has_effect and not first.changed_names & literal.kept_names:
+        return first, Account(warnings=tuple(literal.describe_kept_names())) + _account_for(literal)
+    second = _attempt(partial(_run_command, host, command, as_path))
+    if isinstance(second, FirstRun):
+        return second, _account_for(as_path)
+    return _require(first), _account_for(literal)
+
+
+def _read_check(host: FolderHost, check: str, first: FirstRun) -> tuple[Checker, Account]:
+    """A check that passes with either reading of the folder's name may test nothing with the wrong one."""
+    literal, as_path = _create_resolvers(host.original, first.changed_names)
+    checker = _attempt(partial(_test_check, host, check, literal, first.final))
+    if not literal.kept_names:
+        return _require(checker), _account_for(literal)
+    other = _attempt(partial(_test_check, host, check, as_path, first.final))
+    if not isinstance(other, Checker):
+        return _require(checker), _account_for(literal)
+    if not isinstance(checker, Checker):
+        return other, _account_for(as_path)
+    name = min(literal.kept_names)
+    doubt = Doubt(f"`{name}` in the check may be a word or the folder", f"write '{name}' or ./{name}")
+    return checker, _account_for(literal) + Account(untested=(doubt,))
+
+
+def _create_resolvers(folder: Folder, new_names: set[str]) -> tuple[CommandResolver, CommandResolver]:
+    """Return one that keeps the folder's name, and one that reads it as a path."""
+    names = folder.names.keys() | new_names
+    return CommandResolver(folder.path, names), CommandResolver(folder.path, names, reads_name_as_path=True)
+
+
+def _attempt(run: Callable[[], _Result]) -> _Result | _FaultlessRunError:
     try:
-        result = attempt(literal)
-        if not literal.kept_names or is_right(result, literal.kept_names):
-            return result, _account_for(literal)
+        return run()
     except _FaultlessRunError as error:
-        if not literal.kept_names:
-            raise
-        try:
-            return attempt(as_path), _account_for(as_path)
-        except _FaultlessRunError:
-            raise error from None
-    return attempt(as_path), _account_for(as_path)
+        return error
+
+
+def _require(result: _Result | _FaultlessRunError) -> _Result:
+    if isinstance(result, _FaultlessRunError):
+        raise result
+    return result
 
 
 def _account_for(resolver: CommandResolver) -> Account:
-    guesses = tuple(Guess(given, path) for given, path in resolver.replaced.items())
-    return Account(guesses=guesses, warnings=tuple(resolver.describe_kept_names()))
+    return Account(guesses=tuple(Guess(given, path) for given, path in resolver.replaced.items()))
 
 
 def _run_command(host: FolderHost, command: Sequence[str], resolver: CommandResolver) -> FirstRun:

@@ -7,8 +7,7 @@ while that run and the check are the same. `describe_subject` lists what decides
 from __future__ import annotations
 
 import json
-import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from hashlib import sha256
@@ -27,9 +26,12 @@ from dscheck.common.stored import CRASH_CHECKPOINT
 from dscheck.common.version import version
 from dscheck.simulation.crash.baseline import Baseline
 from dscheck.simulation.crash.faults import FaultTest
+from dscheck.simulation.machines.fixed_files import TABLES
 from dscheck.simulation.machines.machine import Caveats
 
 _INTERVAL_SECONDS: Final = 10
+_SYSTEM_INDEXES: Final = {"/etc/ld.so.cache", *TABLES}
+"""These change when any package is installed."""
 _CAVEATS: Final = ("system_calls", "syncs", "outside_files", "denials", "withheld")
 """The sets of `Caveats` that the account of a crash test uses."""
 _FAULT_SHAPE: Final = {
@@ -119,19 +121,19 @@ def describe_subject(baseline: Baseline, check: str) -> dict[str, str]:
         "the command": first.program.command,
         "the check": check,
         "the folder": first.final.entries.original.compute_fingerprint(),
-        "a file that the command or the check reads": _list_statuses(first.host_files | checker.host_files),
+        **_describe_files(first.host_files | checker.host_files),
         "what the command does": (first.run.operations, first.run.points, checker.identify(first.final)),
     }
     return {name: sha256(ascii(part).encode()).hexdigest() for name, part in parts.items()}
 
 
-def _list_statuses(files: Iterable[str]) -> list[tuple[str, int, int]]:
+def _describe_files(files: Set[str]) -> dict[str, tuple[int, int]]:
     """A script's imports are not among the files, since it gets their bytecode from the supervisor."""
-    paths = set(map(Path, files))
+    paths = set(map(Path, files - _SYSTEM_INDEXES))
     paths.update(*[path.parent.glob("*.py") for path in paths if path.suffix == ".py"])
-    statuses = []
+    statuses = {}
     for path in sorted(paths):
         with suppress(OSError):
-            status = os.stat(path)
-            statuses.append((str(path), status.st_size, status.st_mtime_ns))
+            status = path.stat()
+            statuses[str(path)] = status.st_size, status.st_mtime_ns
     return statuses

@@ -54,7 +54,7 @@ class Checker:
 
     def identify(self, state: State) -> str:
         """Return a small value that is equal only for equal states."""
-        digests = self._host.original.compare(state.entries).digest + compute_digest(state.home)
+        digests = state.entries.digest + compute_digest(state.home)
         return sha256(b"%b%r\0%b" % (digests, state.exit_status, state.output)).hexdigest()
 
     def check(self, state: State) -> Answer:

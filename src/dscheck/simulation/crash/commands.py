@@ -37,7 +37,7 @@ class CommandResolver:
     """`names` are the paths that the folder has at some time."""
 
     def __init__(self, folder: Path, names: Collection[str], *, reads_name_as_path: bool = False) -> None:
-        self._folder, self.names, self._reads_name_as_path = folder, names, reads_name_as_path
+        self._folder, self._names, self._reads_name_as_path = folder, names, reads_name_as_path
         self.replaced: dict[str, str] = {}
         """The absolute path for each relative one that was replaced."""
         self.kept_names: set[str] = set()
@@ -99,7 +99,7 @@ class CommandResolver:
 
     def _means_working_directory(self, path: str) -> bool:
         first, *_ = os.path.normpath(path).split("/")
-        if os.path.isabs(path) or first == "." or first in self.names or Path.cwd() == self._folder:
+        if os.path.isabs(path) or first == "." or first in self._names or Path.cwd() == self._folder:
             return False
         if os.path.lexists(first) and self._leads_into_folder(path):
             return True

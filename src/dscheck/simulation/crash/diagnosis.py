@@ -38,7 +38,7 @@ def describe_damage(trial: Trial, folder: Folder) -> list[str]:
         undone = [f"the {_name_change(entry)} was undone" for entry in loss.undone]
         return undone + [f"`{name}` {damage.value}" for name, damage in loss.damaged.items()]
     texts = []
-    for name in folder.list_changes(trial.state.entries):
+    for name in sorted(trial.state.entries.changes):
         old, new = folder.entries.get(name), trial.state.entries.get(name)
         if new is None:
             texts.append(f"`{name}` is gone")
@@ -83,7 +83,7 @@ def _advise_on_full_disk(trial: Trial, folder: Folder) -> str:
     call = f"operation {trial.point.operation + 1}"
     if trial.state.exit_status == 0:
         return f"the command exits with 0 despite {call}: check the result of each write, flush and close"
-    if not folder.list_changes(trial.state.entries):
+    if not trial.state.entries.changes:
         return "the folder is as before, but the check does not accept the command's output or exit status"
     later = range(trial.point.operation, len(trial.operations))
     for index in later:

@@ -19,8 +19,7 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.simulation.crash.contents import Content
-from dscheck.simulation.crash.contents import is_within as is_within
-from dscheck.simulation.machines.server import Entries, Entry
+from dscheck.simulation.machines.server import Entry
 
 _ORDINARY_TYPES: Final = (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK)
 
@@ -125,15 +124,6 @@ class Folder:
         start = bisect_left(self._sorted_names, f"{name}/")
         end = bisect_left(self._sorted_names, f"{name}0")  # "0" is the character after "/"
         return ([name] if name in self.names else []) + self._sorted_names[start:end]
-
-    def list_changes(self, entries: Entries) -> list[str]:
-        """Return the names that another content has added, changed or removed."""
-        return sorted(self.compare(entries).changes)
-
-    def compare(self, entries: Entries) -> Content:
-        if isinstance(entries, Content):
-            return entries
-        return self.entries.update({**dict.fromkeys(self.names), **entries})
 
     def write_copy(self, path: Path, content: Content) -> None:
         """Create a real folder with this content. Its owner can write to all folders in it."""

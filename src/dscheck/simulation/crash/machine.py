@@ -51,8 +51,8 @@ class TooLargeError(DscheckError):
     def __init__(self) -> None:
         super().__init__(
             f"the command or its check changes more than {format_size(MAX_BYTES)} of files in the folder, or "
-            "1 GiB outside it, which a crash test keeps in memory; use a smaller input. "
-            "A file counts in full once it is opened for writing"
+            "1 GiB outside it, and a crash test keeps those in memory; use a smaller input. "
+            "A file counts in full once it is opened for writing, moved or deleted"
         )
 
 
@@ -265,7 +265,7 @@ class FolderHost(ServerHost):
     def start(
         self,
         program: Program,
-        entries: Entries,
+        content: Content,
         variables: Mapping[str, str] | None = None,
         outside: Entries | None = None,
         seed: int = 0,
@@ -277,7 +277,7 @@ class FolderHost(ServerHost):
 
         `copied` is by default that of the command.
         """
-        content, copied = self.original.compare(entries), self.copied if copied is None else copied
+        copied = self.copied if copied is None else copied
         if (
             content.original.measure({name for top in copied for name in content.list_within(top)})
             > MAX_BYTES

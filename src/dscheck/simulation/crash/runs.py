@@ -17,9 +17,10 @@ from collections.abc import Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from dscheck.common.formatting import shorten
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import format_size, shorten
 from dscheck.simulation.crash.contents import NO_CHANGES, Changes, Content
-from dscheck.simulation.crash.machine import FolderHost, FolderMachine
+from dscheck.simulation.crash.machine import MAX_BYTES, FolderHost, FolderMachine
 from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.servers.segments import Kind, decode_segments
 
@@ -127,6 +128,8 @@ class Run:
             self.log += data.removeprefix(_STDOUT_PREFIX)
             if data.startswith(_STDOUT_PREFIX) and data != _STDOUT_PREFIX:
                 self._add_output(data.removeprefix(_STDOUT_PREFIX))
+        if len(self.log) > MAX_BYTES:
+            raise DscheckError(f"the command prints more than {format_size(MAX_BYTES)}; make it print less")
         segments = list(decode_segments(b"".join(chunk.data for chunk in turn.output)))
         is_full = bool(turn.disk_error) and not any(segment.kind is Kind.SYNC for segment in segments)
         if is_full:
