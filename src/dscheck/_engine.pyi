@@ -1703,6 +1703,10 @@ class Supervisor:
         """Return the folders that the overlay has refused to rename."""
     def fill_disk(self, has_last_block: bool) -> None:
         """Fail the calls that need space from now on. With `has_last_block`, the first may be cut short."""
+    def watch_stores(self, names: list[str]) -> None:
+        """Report each store to a shared mapping of these files as a change. Call it before `start`."""
+    def has_missed_stores(self) -> bool:
+        """Return whether the supervisor has had to stop watching them."""
     def count_fallible_syncs(self) -> int:
         """Return how many syncs of a watched program have had blocks to write."""
     def fail_sync(self, number: int) -> None:

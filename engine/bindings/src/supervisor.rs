@@ -124,6 +124,15 @@ impl Supervisor {
         self.0.fill_disk(has_last_block);
     }
 
+    /// Call it before `start`.
+    fn watch_stores(&mut self, names: Vec<String>) {
+        self.0.stores.names = names.into_iter().collect();
+    }
+
+    fn has_missed_stores(&self) -> bool {
+        self.0.stores.has_given_up
+    }
+
     fn fail_sync(&mut self, number: usize) {
         self.0.fail_sync(number);
     }

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::fs::{File, Metadata};
 use std::io;
 use std::mem::{offset_of, zeroed};
-use std::ops::{Deref, RangeInclusive};
+use std::ops::{Deref, Range, RangeInclusive};
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::rc::Rc;
 
@@ -209,6 +209,22 @@ fn send_descriptor(thread: Tracee, descriptor: i32, receiver: &Receiver) -> io::
     detour.end().and(result)
 }
 
+/// Makes a thread call `mprotect` for each range, with the `syscall` instruction at the given address. Returns
+/// whether all of the calls have succeeded.
+pub fn change_protection(
+    thread: Tracee,
+    instruction: u64,
+    ranges: &[Range<u64>],
+    protection: i32,
+) -> io::Result<bool> {
+    let mut detour = Detour::begin_at(thread, thread.registers(), instruction)?;
+    let mut has_succeeded = true;
+    for Range { start, end } in ranges {
+        has_succeeded &= detour.execute(Sysno::mprotect, [*start, end - start, protection as u64]).is_ok();
+    }
+    detour.end().map(|()| has_succeeded)
+}
+
 /// Returns a `msghdr` for the address `place`, followed by the name and the `Rights` to which it points.
 fn encode_message(place: u64, descriptor: i32, name: [u8; 8]) -> Vec<u8> {
     let name_place = place + size_of::<libc::msghdr>() as u64;
@@ -232,13 +248,17 @@ struct Detour {
 
 impl Detour {
     fn begin(thread: Tracee, registers: Registers) -> io::Result<Detour> {
-        let is_at_entry = thread.is_at_call_entry()?;
         // The instruction is behind the thread, unless its call has been rewound.
         let size = SYSCALL_INSTRUCTION.len();
         let instruction = [registers.rip - size as u64, registers.rip]
             .into_iter()
             .find(|&address| thread.read(address, size) == SYSCALL_INSTRUCTION)
             .ok_or_else(|| FailedCall::error("process_vm_readv", libc::EFAULT))?;
+        Detour::begin_at(thread, registers, instruction)
+    }
+
+    fn begin_at(thread: Tracee, registers: Registers, instruction: u64) -> io::Result<Detour> {
+        let is_at_entry = thread.is_at_call_entry()?;
         let signal_mask = thread.replace_signal_mask(u64::MAX)?;
         Ok(Detour { thread, registers, signal_mask, instruction, began_at_entry: is_at_entry, is_at_entry })
     }

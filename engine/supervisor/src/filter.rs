@@ -96,7 +96,8 @@ pub fn encode_trap(call: Sysno) -> [i64; 4] {
     })
 }
 
-pub fn build(has_network: bool, has_project: bool, is_crash_test: bool, rules: Rules) -> Vec<sock_filter> {
+/// `trapped` are further calls that must stop.
+pub fn build(has_network: bool, has_project: bool, trapped: &[Sysno], rules: Rules) -> Vec<sock_filter> {
     let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     if has_network && rules.has_linux_calls {
         allowed.retain(|call| ![listen, shutdown].contains(call));
@@ -105,7 +106,7 @@ pub fn build(has_network: bool, has_project: bool, is_crash_test: bool, rules: R
     allowed.retain(|call| !(rules.saves_stops && CLOSING_CALLS.contains(call)));
     allowed.retain(|&call| !(rules.fixes_imports && call == getdents64));
     allowed.retain(|&call| !(has_project && PROJECT_CALLS.contains(&call)));
-    allowed.retain(|call| !(is_crash_test && [readlink, readlinkat].contains(call)));
+    allowed.retain(|call| !trapped.contains(call));
     let mut program = vec![
         load(std::mem::offset_of!(libc::seccomp_data, arch)),
         skip_if_equal(AUDIT_ARCH_X86_64, 1),

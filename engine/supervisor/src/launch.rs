@@ -81,7 +81,7 @@ impl Supervisor {
         let mut instructions = filter::build(
             self.network.is_some(),
             self.project_folder.is_some(),
-            self.is_crash_test,
+            &self.list_crash_test_traps(),
             self.rules,
         );
         let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };

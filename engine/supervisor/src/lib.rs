@@ -71,6 +71,7 @@ use dscheck_util::random::Random;
 use calls::disk_errors::DiskErrors;
 use calls::host::Host;
 use calls::host_files::HostFiles;
+use calls::mapped_stores::StoreWatch;
 use calls::timers::Timer;
 use clock::Clock;
 pub use disk::Unsynced;
@@ -122,6 +123,7 @@ pub struct Supervisor {
     disk: Disk,
     disk_errors: DiskErrors,
     pub file_uses: inspection::FileUses,
+    pub stores: StoreWatch,
     inodes: Inodes,
     host: Host,
     pub host_files: HostFiles,
@@ -186,6 +188,7 @@ impl Supervisor {
             disk: Disk::new(folders),
             disk_errors: DiskErrors::default(),
             file_uses: Default::default(),
+            stores: StoreWatch::default(),
             watchdog: Watchdog::start(),
             known_loop: Default::default(),
             caveats: Caveats::default(),

@@ -171,6 +171,7 @@ impl Supervisor {
             // `rdtsc` would read the real time, so it is set to fault, and is emulated, like `rdrand`. Any
             // other signal is delivered when the thread is next resumed.
             Stop::Signal(libc::SIGSEGV) if self.emulate_cycle_counter(id) => {}
+            Stop::Signal(libc::SIGSEGV) if self.follow_store(id)? => {}
             Stop::Signal(libc::SIGILL) if self.rules.hides_host && self.emulate_rdrand(id) => {
                 self.count_call(id)
             }

@@ -130,10 +130,19 @@ impl Tracee {
         Ok(matches!(self.read_signal_code()?, libc::TRAP_TRACE | libc::TRAP_BRKPT | libc::TRAP_HWBKPT))
     }
 
+    /// Returns the address whose access has caused its `SIGSEGV`.
+    pub(crate) fn read_fault_address(self) -> io::Result<u64> {
+        Ok(unsafe { self.read_signal()?.si_addr() } as u64)
+    }
+
     fn read_signal_code(self) -> io::Result<i32> {
+        Ok(self.read_signal()?.si_code)
+    }
+
+    fn read_signal(self) -> io::Result<libc::siginfo_t> {
         let mut info: libc::siginfo_t = unsafe { zeroed() };
         check("ptrace", unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, self.0, 0u64, &raw mut info) })?;
-        Ok(info.si_code)
+        Ok(info)
     }
 
     /// Waits until this thread stops. If it ends instead, that is an error, and is left for `wait` to report.

@@ -86,6 +86,56 @@ CAUSES = {
         "power",
         "fsync the folder `.` after the rename",
     ),
+    "a later deletion": (
+        ": > lock; echo new > b; sync b; mv b a; rm lock",
+        NEW_AFTER_SUCCESS,
+        "power",
+        "fsync the folder `.` after the rename",
+    ),
+    "another folder": (
+        "mkdir d; sync; echo new > b; sync b; mv b a; sync d",
+        NEW_AFTER_SUCCESS,
+        "power",
+        "fsync the folder `.` after the rename",
+    ),
+    "another file system": (
+        "echo new > b; sync b; mv b a; echo x > /tmp/x; sync /tmp/x; sync -f /tmp; rm /tmp/x",
+        NEW_AFTER_SUCCESS,
+        "power",
+        "fsync the folder `.` after the rename",
+    ),
+    "deletion": ("rm a", 'test "$DSCHECK_STATUS" != 0 -o ! -e a', "power", "`.` after the deletion of `a`"),
+    "mode": (
+        "chmod 600 a",
+        'test "$DSCHECK_STATUS" != 0 -o "$(stat -c %a a)" = 600',
+        "power",
+        "fsync `a` after the change of the mode",
+    ),
+    "length": (
+        ": > a",
+        'test "$DSCHECK_STATUS" != 0 -o ! -s a',
+        "power",
+        "`a` after the change of the length",
+    ),
+    "an overwrite before its name": (
+        "echo new > b; sync b; mv b c; echo ref 1<> a",
+        "grep -q old a || test -e c",
+        "power",
+        "after the rename of `b` to `c`, before the write",
+    ),
+    "ignored sync": (
+        "echo new > b; sync b || true; mv b a",
+        OLD_OR_NEW,
+        "sync-error",
+        "stop at a failed sync",
+    ),
+    "second sync": (
+        "echo new > b; sync b || sync b; mv b a",
+        OLD_OR_NEW,
+        "sync-error",
+        "despite operation 3",
+    ),
+    "hole": ("truncate -s 4 b; echo new 1<> b || true; mv b a", OLD_OR_NEW, "disk-full", "exits with 0"),
     "acknowledged": (
         "echo new >> a; echo saved; sync a",
         'test -z "$DSCHECK_OUTPUT" || grep -q new a',
@@ -110,6 +160,36 @@ CAUSES = {
 def test_the_cause_is_named(folder, case):
     script, check, fault, cause = CAUSES[case]
     assert cause in get_failure(run(script, check, fault))["cause"]
+
+
+@pytest.mark.exhaustive
+def test_the_cause_is_found_among_many_unsynced_changes(folder):
+    script = "mkdir d; sync; : > c; echo new > b; sync b; mv b a; mkdir $(seq -f d/%g 120); echo saved"
+    failure = get_failure(run(script, 'test -z "$DSCHECK_OUTPUT" || grep -q new a', "power"))
+    assert "fsync the folder `.` after the rename" in failure["cause"]
+
+
+@slow
+def test_reserved_blocks_need_no_space(folder):
+    run("fallocate -l 4 b; echo new 1<> b || true; mv b a", OLD_OR_NEW, "disk-full").check()
+
+
+@slow
+@pytest.mark.parametrize(("sync", "verdict"), [("os.fsync(f)", Verdict.HOLDS), ("", Verdict.VIOLATED)])
+def test_a_direct_write_needs_a_sync(folder, sync, verdict):
+    code = (
+        "import mmap, os; m = mmap.mmap(-1, 4096); m.write(b'new\\n' * 1024)\n"
+        f"f = os.open('b', os.O_WRONLY | os.O_CREAT | os.O_DIRECT); os.write(f, m); {sync}\n"
+        "os.rename('b', 'a')"
+    )
+    assert run_python(code, OLD_OR_NEW, "power").verdict is verdict
+
+
+@slow
+@pytest.mark.parametrize(("count", "is_sampled"), [(1, False), (3, True)])
+def test_a_pass_says_whether_outcomes_were_sampled(folder, count, is_sampled):
+    result = run(f"for n in $(seq {count}); do echo $n > b$n; done", OLD_OR_NEW, "power").check()
+    assert ("only a sample was tried" in str(result)) == is_sampled
 
 
 @slow
@@ -139,8 +219,16 @@ def test_the_names_of_one_file_lose_its_data_together(folder):
 
 
 @slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
-    "script", ["echo new > b; mv b a", "echo new > a; mkdir d; mv a d; mv d e", "truncate -s 1 a; ln a b"]
+    "script",
+    [
+        "echo new > b; mv b a",
+        "echo new > a; mkdir d; mv a d; mv d e",
+        "truncate -s 1 a; ln a b",
+        "ln a b; chmod 600 b; echo new 1<> b; rm a; mv b c; rm c",
+        "mkdir d e; ln -s a l; sync; ln -sf d l; mv a d; mv -T d e; rm -r e",
+    ],
 )
 def test_each_drawn_power_loss_is_among_the_listed_ones(folder, script):
     original = Folder.read(folder)
@@ -156,15 +244,21 @@ def test_each_drawn_power_loss_is_among_the_listed_ones(folder, script):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize(("setting", "verdict"), [("FULL", Verdict.HOLDS), ("OFF", Verdict.VIOLATED)])
-def test_sqlite_needs_its_syncs(folder, setting, verdict):
+@pytest.mark.parametrize(
+    ("setting", "is_consistent", "is_durable"),
+    [("EXTRA", True, True), ("FULL", True, False), ("OFF", False, False)],
+)
+def test_sqlite_needs_its_syncs(folder, setting, is_consistent, is_durable):
     if not shutil.which("sqlite3"):
         pytest.skip("sqlite3 is not installed")
     with closing(sqlite3.connect(folder / "db")) as database:
         database.execute("create table t(x)")
-    statements = f"pragma synchronous={setting}; insert into t values (randomblob(9000))"
-    check = "sqlite3 db 'pragma integrity_check; select 1 from t limit 0' | grep -qx ok"
-    assert crash(["sqlite3", "db", statements], folder=folder, check=check).verdict is verdict
+    command = ["sqlite3", "db", f"pragma synchronous={setting}; insert into t values (randomblob(9000))"]
+    consistency = "sqlite3 db 'pragma integrity_check; select 1 from t limit 0' | grep -qx ok"
+    durability = """test "$DSCHECK_STATUS" != 0 || sqlite3 db 'select count(*) from t' | grep -qx 1"""
+    for check, holds in (consistency, is_consistent), (durability, is_durable):
+        verdict = crash(command, folder=folder, check=check).verdict
+        assert verdict is (Verdict.HOLDS if holds else Verdict.VIOLATED)
 
 
 @slow
@@ -212,12 +306,51 @@ def test_what_was_not_followed_is_undecided(folder, doubt):
     assert doubt in str(result)
 
 
+MAPPED = "import ctypes, mmap, os; f = os.open('a', os.O_RDWR); m = mmap.mmap(f, 0)\n"
+
+
 @slow
-def test_a_writable_mapping_is_undecided(folder):
-    code = "import mmap, os; f = os.open('a', os.O_RDWR); mmap.mmap(f, 0)[:3] = b'new'; os.fsync(f)"
-    result = run_python(code, OLD_OR_NEW, "kill")
+def test_there_is_a_point_between_two_stores_to_a_mapping(folder):
+    failure = get_failure(run_python(MAPPED + "m[0] = 110; m[1:3] = b'ew'", OLD_OR_NEW, "kill"))
+    assert (failure["operation"], failure["operations"][0]) == (1, "store a")
+    assert "`a` is changed in place" in failure["cause"]
+
+
+@slow
+@pytest.mark.sampled(ci=3)
+@pytest.mark.parametrize(
+    ("code", "verdict"),
+    [
+        ("m[0] = 110; m.flush()", Verdict.HOLDS),
+        ("m[0] = 110", Verdict.VIOLATED),
+        ("if not os.fork(): m[0] = 110; os._exit(0)\nos.wait(); os.fsync(f)", Verdict.HOLDS),
+        (
+            "m.resize(1 << 20)\n"
+            "ctypes.memset(ctypes.byref(ctypes.c_char.from_buffer(m)), 110, 1 << 16); m.flush()",
+            Verdict.HOLDS,
+        ),
+        ("m[0] = 110\ntry: m.flush()\nexcept OSError: m.flush()", Verdict.VIOLATED),
+        ("m[0] = 110\ntry: m.flush()\nexcept OSError: m[0] = 110; m.flush()", Verdict.HOLDS),
+    ],
+)
+def test_a_store_is_like_a_write(folder, code, verdict):
+    check = 'head -c 1 a | grep -q n || { test "$DSCHECK_STATUS" != 0 && head -c 1 a | grep -q o; }'
+    assert run_python(MAPPED + code, check).verdict is verdict
+
+
+@slow
+@pytest.mark.parametrize(
+    "code",
+    [
+        "os.preadv(f, [m], 0); m[0] = 111",
+        pytest.param("for _ in range(2001): m[0] = 111", marks=pytest.mark.exhaustive),
+    ],
+    ids=["a read", "too many"],
+)
+def test_stores_that_were_missed_leave_a_pass_undecided(folder, code):
+    result = run_python(MAPPED + code, OLD_OR_NEW, "kill")
     assert result.verdict is Verdict.UNDECIDED
-    assert "shared mapping" in result.sentence()
+    assert "some points between the stores to a" in str(result)
 
 
 @slow

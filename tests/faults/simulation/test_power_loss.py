@@ -117,6 +117,38 @@ def test_the_possible_outcomes(case):
     assert list_outcomes(script) == outcomes
 
 
+EXCHANGE = f"{sys.executable} -ISc \"import ctypes; ctypes.CDLL(None).renameat2(-100, b'a', -100, b'b', 2)\""
+LIMITED_SYNCS = {
+    "a deletion": (OLD + "mv a b; rm b", {"a=old", "b=old", ""}),
+    "a deletion and a sync of the folder": (OLD + "rm a; sync .", {""}),
+    "a deleted folder": (OLD + "mkdir d; mv a d; sync; rm -r d", {"d/a=old", ""}),
+    "a deleted link": (OLD + "ln a b; sync; rm a", {"a=old b=old", "b=old"}),
+    "a rename over a link": (OLD + "ln a b; : > c; sync; mv c b", {"a=old b=old c=", "a=old b="}),
+    "a rename over a folder": (OLD + "mkdir d e; mv a d; sync; mv -T d e", {"d/a=old", "e/a=old"}),
+    "an exchange": (OLD + f": > b; sync; {EXCHANGE}", {"a=old b=", "a= b=old"}),
+    "a sync of the renamed file": (OLD + "mv a b; sync b", {"b=old"}),
+    "a sync of only its data": (OLD + "mv a b; sync -d b", {"a=old", "b=old"}),
+    "a sync of a clean file": (OLD + ": > log; sync; mv a b; sync log", {"a=old log=", "b=old log="}),
+    "a sync of a later append": (OLD + ": > log; sync; mv a b; echo x >> log; sync -d log", {"b=old log=x"}),
+    "an overwrite overtakes a rename": (OLD + "mv a b; echo new 1<> b", {"a=old", "a=new", "b=old", "b=new"}),
+}
+
+
+@pytest.mark.sampled(ci=6)
+@pytest.mark.parametrize("case", LIMITED_SYNCS)
+def test_a_sync_commits_only_what_it_must(case):
+    script, outcomes = LIMITED_SYNCS[case]
+    assert list_outcomes(script, seeds=range(40), revision=8) == outcomes
+
+
+def test_a_deleted_link_is_restored_as_a_link():
+    script = "if test -e a; then stat -c %h b; readlink c; else : > a; ln a b; ln -s a c; sync; rm b c; fi"
+    with open_host(shell(script)) as host, closing(host.create_machine()) as machine:
+        run_to_end(machine)
+        machine.lose_power(LOSES_ALL)
+        assert run_to_end(machine).split() == ["2", "a"]
+
+
 def test_an_append_may_keep_only_its_length():
     script = FILL + "fill x 100 > a; sync a; fill y 50 >> a"
     earlier = {"a=x*100", "a=x*100,y*50"}

@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 import pytest
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.disks import private_disk
+from dscheck.recording.disks import private_disk, shut_down_image
 from dscheck.simulation.machines.machine import NO_ERRORS, ErrorRates
 from faults.simulation.test_power_loss import FOREVER, LOSES_ALL, open_host, python, run_to_end
 
@@ -172,10 +172,7 @@ class RealDisk:
         self._mount()
 
     def lose_power(self):
-        folder = os.open(self._folder, os.O_RDONLY)
-        assert os.path.ismount(self._folder)
-        fcntl.ioctl(folder, 0x8004587D, struct.pack("I", 2))  # shut down, without flushing the journal
-        os.close(folder)
+        shut_down_image(self._image, self._folder)
         self.reboot()
 
     def break_blocks(self):

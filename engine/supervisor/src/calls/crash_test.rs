@@ -17,6 +17,18 @@ use crate::thread::Call;
 use crate::{FailedCall, Supervisor};
 
 impl Supervisor {
+    /// Returns the calls that the seccomp filter must trap only here.
+    pub(crate) fn list_crash_test_traps(&self) -> Vec<Sysno> {
+        let mut calls = Vec::new();
+        if self.is_crash_test {
+            calls.extend([Sysno::readlink, Sysno::readlinkat]);
+        }
+        if !self.stores.names.is_empty() {
+            calls.extend([Sysno::pread64, Sysno::preadv, Sysno::mprotect]);
+        }
+        calls
+    }
+
     /// Handles `readlink` and `readlinkat`, which give `pid:[INODE]` for /proc/self/ns/pid.
     pub(super) fn read_namespace_link(&mut self, call: &Call) -> Action {
         let [first, second, third, fourth, ..] = call.arguments;

@@ -52,7 +52,8 @@ impl Supervisor {
         let Some(errno) = self.choose_sync_error(path, bytes)? else { return Ok(()) };
         if self.disk.fail_blocks(path, bytes, errno)? {
             self.report_disk_error(call, path, errno);
-            if self.disk.has_writable_mapping(&path.metadata()?) {
+            // A crash test reports such a mapping anyway.
+            if self.disk.has_silent_stores(&path.metadata()?) && !self.is_crash_test {
                 let reason = "a failed sync loses nothing in a file with a writable mapping";
                 self.caveats.spared_files.insert(name_target(path), reason);
             }

@@ -23,10 +23,14 @@ impl Supervisor {
 
     /// Reports a call that has changed these absolute paths, unless all of them are outside the disk.
     pub(super) fn report_change(&mut self, call: &Call, paths: &[PathBuf]) {
+        self.report_named_change(call.number.name(), paths);
+    }
+
+    pub(super) fn report_named_change(&mut self, name: &str, paths: &[PathBuf]) {
         if !self.reports_changes() || !paths.iter().any(|path| self.disk.contains(path)) {
             return;
         }
-        let mut words = vec![call.number.name().to_owned()];
+        let mut words = vec![name.to_owned()];
         words.extend(paths.iter().map(|path| name_file(path)));
         self.streams.add_notice(self.clock.now(), build_notice(kind::CHANGE, words.join("\0").as_bytes()));
     }

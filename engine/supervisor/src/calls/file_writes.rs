@@ -127,7 +127,7 @@ impl Supervisor {
         self.execute_instead(call, &call.with_argument(2, offset + size - 1).with_argument(3, 1))
     }
 
-    fn execute_instead(&mut self, call: &Call, changed: &Call) -> io::Result<i64> {
+    pub(super) fn execute_instead(&mut self, call: &Call, changed: &Call) -> io::Result<i64> {
         let result = self.execute(changed)?;
         call.finish(result); // this restores its arguments
         Ok(result)

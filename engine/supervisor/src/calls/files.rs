@@ -27,7 +27,7 @@ use crate::thread::{Call, Event};
 use crate::{Supervisor, os};
 
 impl Supervisor {
-    /// Handles `open`, `openat` and `creat`. Opening a file only for reading needs nothing.
+    /// Handles `open`, `openat` and `creat`.
     pub(super) fn open(&mut self, call: &Call) -> io::Result<Action> {
         let [first, second, third, ..] = call.arguments;
         let (name, flags) = match call.number {
@@ -36,7 +36,7 @@ impl Supervisor {
             _ => (Name::new(first), libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC),
         };
         if flags & (libc::O_ACCMODE | libc::O_CREAT) == libc::O_RDONLY {
-            return Ok(Action::Execute);
+            return self.open_for_reading(call);
         }
         let given_path = name.read(call);
         let before = given_path.metadata();
@@ -93,6 +93,19 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
+    /// Such a descriptor matters only after a failed sync, which it need not report.
+    fn open_for_reading(&mut self, call: &Call) -> io::Result<Action> {
+        if !(self.rules.limits_syncs && self.disk.has_sync_errors()) {
+            return Ok(Action::Execute);
+        }
+        let descriptor = self.execute(call)?;
+        if let Ok(file) = self.threads[call.thread].duplicate(descriptor as u64) {
+            let process = self.threads[call.thread].process.0;
+            self.disk.note_descriptor(&file.metadata()?, (process, descriptor as i32));
+        }
+        Ok(Action::Done)
+    }
+
     /// Lets the disk copy a file while it still has its content.
     fn track_before_truncation(&mut self, path: &Path) {
         if let (Ok(path), Ok(metadata)) = (path.canonicalize(), path.metadata()) {
@@ -109,6 +122,9 @@ impl Supervisor {
             self.disk.note_mapping(&file.metadata()?, call.arguments[2] as i32 != libc::PROT_READ);
             if call.arguments[2] as i32 & libc::PROT_WRITE != 0 {
                 self.note_writable_mapping(&file);
+                if self.map_protected(call, &file)? {
+                    return Ok(Action::Done);
+                }
             }
         }
         Ok(Action::Execute)

@@ -53,13 +53,23 @@ fn replace_link(link: &Path) -> io::Result<()> {
     }
     fs::remove_file(link)?;
     if target.is_file() {
-        fs::copy(&target, link)?;
+        copy_file(&target, link)?;
     } else {
         let mut entries = fs::read_dir(&target)?.flatten();
         fs::create_dir(link)?;
         entries.try_for_each(|entry| symlink(entry.path(), link.join(entry.file_name())))?;
     }
     if is_in_project { project::finish_copy(link, &target) } else { Ok(()) }
+}
+
+/// The watchdog's alarm can interrupt a copy, which `fs::copy` then does not resume.
+fn copy_file(source: &Path, target: &Path) -> io::Result<()> {
+    loop {
+        match fs::copy(source, target) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => _ = fs::remove_file(target),
+            result => return result.map(drop),
+        }
+    }
 }
 
 /// The folder of a crash test may be in the user's home, and must then get the changes itself.

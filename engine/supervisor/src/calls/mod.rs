@@ -28,6 +28,7 @@
 //! file_syncs, disk_errors      fsync and its relatives; the writes and syncs that fail
 //! full_disk                    the calls that fail for lack of space
 //! crash_test                   the calls that differ on the machines of `dscheck crash`
+//! mapped_stores                its points after the stores to a shared mapping
 //! host, file_status            entropy, cores and memory; stat, and the times of files
 //! host_files                   the host's files, such as libraries and /etc/passwd
 //! home                         the node's own copies of the files in the user's home and project folders
@@ -64,6 +65,7 @@ pub mod host;
 pub mod host_files;
 mod local_tcp;
 mod log;
+pub mod mapped_stores;
 mod proc_files;
 mod proc_text;
 mod project;
@@ -115,6 +117,7 @@ impl Supervisor {
             return Ok(());
         }
         self.log_call(&call);
+        self.release_for_call(&call)?;
         let action =
             if self.rules.hides_host { self.dispatch_hiding_host(&call)? } else { self.dispatch(&call)? };
         // The handlers leave a call to the kernel if they get no duplicate, as if its descriptor were invalid.
@@ -166,6 +169,7 @@ impl Supervisor {
 
             open | openat | creat => self.open(call)?,
             mmap => self.map_file(call)?,
+            pread64 | preadv | mprotect => Action::Execute, // they are trapped only for `mapped_stores`
             fsync | fdatasync | msync | sync | syncfs => self.sync(call)?,
             sync_file_range => self.sync_range(call)?,
             io_submit => self.allow_unmodelled_sync(call),

@@ -47,8 +47,12 @@ impl Disk {
         self.files.contains_key(&identify(metadata)) && !self.write_through.contains(&identify(metadata))
     }
 
-    pub fn has_writable_mapping(&self, metadata: &Metadata) -> bool {
-        self.files.get(&identify(metadata)).is_some_and(|versions| versions.borrow().has_writable_mapping)
+    pub fn has_sync_errors(&self) -> bool {
+        !self.sync_errors.is_empty()
+    }
+
+    pub fn has_silent_stores(&self, metadata: &Metadata) -> bool {
+        self.files.get(&identify(metadata)).is_some_and(|versions| versions.borrow().has_silent_stores())
     }
 
     /// Returns whether a sync of these bytes has blocks to write, without which it cannot fail.
@@ -63,7 +67,7 @@ impl Disk {
 
     /// Makes the blocks fail that a sync of these bytes has to write. Returns false if there are none.
     ///
-    /// If the file has a writable mapping, the error is reported but no block fails. The program could store
+    /// If the file has silent stores, the error is reported but no block fails. The program could store
     /// the same bytes again, and such a repair would not be noticed.
     pub fn fail_blocks(&mut self, path: &Path, bytes: &Range<u64>, errno: i32) -> io::Result<bool> {
         let id = identify(&path.metadata()?);
@@ -73,7 +77,7 @@ impl Disk {
         if dirty.is_empty() {
             return Ok(false);
         }
-        if !versions.has_writable_mapping {
+        if !versions.has_silent_stores() {
             versions.failed.extend(dirty);
         }
         self.sync_errors.insert(id, SyncError { errno, informed: HashSet::new() });

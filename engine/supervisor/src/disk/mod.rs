@@ -179,6 +179,24 @@ impl Disk {
             versions.may_be_mapped = true;
             if is_writable {
                 versions.has_writable_mapping = true;
+                if !versions.are_stores_noted {
+                    versions.failed.clear();
+                }
+            }
+        }
+    }
+
+    /// Notes that the stores through a file's mappings will be reported like writes.
+    pub fn note_watched_mapping(&mut self, metadata: &Metadata) {
+        if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().are_stores_noted = true;
+        }
+    }
+
+    pub fn stop_watching_mappings(&mut self) {
+        for versions in self.files.values() {
+            let mut versions = versions.borrow_mut();
+            if std::mem::take(&mut versions.are_stores_noted) {
                 versions.failed.clear();
             }
         }

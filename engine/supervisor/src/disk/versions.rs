@@ -88,6 +88,8 @@ pub struct Versions {
     pub may_be_mapped: bool,
     /// Whether one of those mappings was not created read-only.
     pub has_writable_mapping: bool,
+    /// Whether each store through them is noted like a write.
+    pub are_stores_noted: bool,
 }
 
 fn to_blocks(bytes: &Range<u64>) -> Range<u64> {
@@ -106,6 +108,11 @@ impl Versions {
     /// Returns whether the file was written after its last complete sync began.
     pub fn has_unsynced_write(&self) -> bool {
         self.write_sequence.is_some_and(|sequence| sequence >= self.clean_sequence)
+    }
+
+    /// Returns whether the file can change without being noted.
+    pub fn has_silent_stores(&self) -> bool {
+        self.has_writable_mapping && !self.are_stores_noted
     }
 
     pub fn has_pending_resize(&self) -> bool {
@@ -156,9 +163,9 @@ impl Versions {
         self.forgotten_sequence.is_some_and(|sequence| sequence >= self.durable_sequence)
     }
 
-    /// A store through a mapping is not noted, and so counts as made when the file is read.
+    /// A store that is not noted counts as made when the file is read.
     fn date_stores(&mut self, sequence: u64) {
-        if self.has_writable_mapping {
+        if self.has_silent_stores() {
             self.change_sequence = sequence;
         }
     }

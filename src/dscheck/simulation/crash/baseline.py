@@ -54,6 +54,8 @@ class FirstRun:
     account: Account
     host_files: set[str]
     """The files outside the folder that it has read."""
+    mapped_files: frozenset[str]
+    """The files that it has mapped for writing, and left in the folder."""
 
     @property
     def changed_names(self) -> set[str]:
@@ -141,21 +143,33 @@ def _account_for(resolver: CommandResolver) -> Account:
 
 def _run_command(host: FolderHost, command: Sequence[str], resolver: CommandResolver) -> FirstRun:
     folder, program = host.original, resolver.resolve_words(command)
+    host.watched_mappings = frozenset()
+    first = _run_once(host, program)
+    if first.final.exit_status == 0 and first.mapped_files:
+        host.watched_mappings = first.mapped_files
+        watched = _run_once(host, program)
+        if watched.final.exit_status == 0:
+            return watched
+        host.watched_mappings = frozenset()  # some call has failed to write to a mapping that was watched
+    if first.final.exit_status != 0:
+        ending, run = _describe_end(first.final.exit_status), first.run
+        message = f"the command {ending} without any fault, in a copy of {folder.path}"
+        raise _FaultlessRunError(message, run.log.decode(errors="replace"), run.machine.caveats, resolver)
+    return first
+
+
+def _run_once(host: FolderHost, program: Program) -> FirstRun:
+    """On an overlay, the run is repeated until all that it changes was copied beforehand."""
     while True:
-        with host.start(program, folder.entries) as machine:
+        with host.start(program, host.original.entries) as machine:
             run = Run(host, machine)
             final = run.finish()
             uncopied = machine.list_uncopied()
             if not uncopied:
-                account = evidence.account_for_run(run, final)
-                first = FirstRun(program, run, final, account, machine.list_host_files())
-                break
+                account = evidence.account_for_run(run, final, host.watched_mappings)
+                mapped = evidence.list_lasting_mappings(run, final)
+                return FirstRun(program, run, final, account, machine.list_host_files(), mapped)
         host.copied |= uncopied
-    if final.exit_status != 0:
-        ending = _describe_end(final.exit_status)
-        message = f"the command {ending} without any fault, in a copy of {folder.path}"
-        raise _FaultlessRunError(message, run.log.decode(errors="replace"), machine.caveats, resolver)
-    return first
 
 
 def _test_check(host: FolderHost, check: str, resolver: CommandResolver, final: State) -> Checker:

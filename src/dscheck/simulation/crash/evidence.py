@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence, Set
 from typing import Final
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
@@ -25,7 +25,7 @@ _ASSUMPTIONS: Final = {
     KILL: f"one schedule of threads; no fault during the check, which {HIDDEN_FROM_CHECK}",
     POWER: "changes of names, modes and lengths reach the disk in order, as on ext4 and XFS, "
     "and so do the sectors of a block",
-    DISK_FULL: "on a full disk, overwriting and renaming succeed",
+    DISK_FULL: "on a full disk, overwriting, renaming and stores through a mapping succeed",
     SYNC_ERROR: "only one sync fails, and only one that has data to write",
 }
 
@@ -39,19 +39,28 @@ def account_for_folder(folder: Folder) -> Account:
     return Account(warnings=tuple(warnings))
 
 
-def account_for_run(run: Run, final: State) -> Account:
-    """Return what the run without a fault has shown. Its machine must still be open."""
+def list_lasting_mappings(run: Run, final: State) -> frozenset[str]:
+    """Return the files that were mapped for writing, and outlast the command. Its machine must be open."""
+    return frozenset(name for name in run.machine.list_mapped_files() if name in final.entries)
+
+
+def account_for_run(run: Run, final: State, watched: Set[str]) -> Account:
+    """Return what the run without a fault has shown. Its machine must still be open.
+
+    `watched` are the mapped files whose stores were to be its operations.
+    """
     warnings, left_out = [], []
     if files := [f"~/{name}" for name, entry in final.home.items() if entry and stat.S_ISREG(entry.mode)]:
         warnings.append(f"the command writes {_join(files)} in a private home, which no fault damages")
     unseen = (name for name in run.outside_files if not run.machine.is_in_home(name))
     if files := [name for name in unseen if not is_within(name, CACHE_FOLDER)]:
         warnings.append(f"the command leaves {_join(files)} outside the folder, which the check does not see")
-    mapped = [name for name in run.machine.list_mapped_files() if not os.path.isabs(name)]
-    if lasting := [name for name in mapped if name in final.entries]:
-        what, reason = f"the stores to {_join(lasting)}", "a shared mapping has no point between them"
-        left_out.append(Omission(what, len(lasting), reason, may_hide_violation=True))
-    elif mapped:
+    lasting = list_lasting_mappings(run, final)
+    if missed := lasting if run.machine.has_missed_stores() else lasting - watched:
+        reason = "there are too many, or system calls write to the shared mapping too"
+        what = f"some points between the stores to {_join(missed)}"
+        left_out.append(Omission(what, len(missed), reason, may_hide_violation=True))
+    if mapped := {name for name in run.machine.list_mapped_files() if not os.path.isabs(name)} - lasting:
         warnings.append(f"there is no point between the stores to the shared mapping of {_join(mapped)}")
     if run.machine.has_threads():
         what, reason = "the command's background processes", "they are killed when it exits"

@@ -32,7 +32,7 @@ from dscheck.simulation.crash.selection import choose_points
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 
-_NEED_NO_SPACE: Final = (*RENAMES, *DELETIONS, *MODE_CHANGES, "truncate", "ftruncate")
+_NEED_NO_SPACE: Final = (*RENAMES, *DELETIONS, *MODE_CHANGES, "truncate", "ftruncate", "store")
 
 
 class Trial(NamedTuple):

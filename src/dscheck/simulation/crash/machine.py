@@ -161,6 +161,12 @@ class FolderMachine(ServerMachine):
     def has_threads(self) -> bool:
         return bool(self._request("watch a command", ("has_threads", ())))
 
+    def watch_stores(self, names: Collection[str]) -> None:
+        self._request("watch a command", ("watch_stores", (sorted(names),)))
+
+    def has_missed_stores(self) -> bool:
+        return bool(self._request("watch a command", ("has_missed_stores", ())))
+
     def count_fallible_syncs(self) -> int:
         return int(self._request("watch a command", ("count_fallible_syncs", ())))
 
@@ -221,6 +227,8 @@ class FolderHost(ServerHost):
         """While it is set, each run ends after its present turn."""
         self.copied: frozenset[str] = frozenset()
         """The entries that the command changes. On an overlay, they are copied before each of its runs."""
+        self.watched_mappings: frozenset[str] = frozenset()
+        """The files whose stores through a shared mapping are operations of the command."""
         self._lock = Lock()
         try:
             if Path(self.working_folder).is_relative_to(original.path):
@@ -293,6 +301,8 @@ class FolderHost(ServerHost):
             machine.load_home(home)
             environment = machine.redirect_to_home({**program.environment, **(variables or {})})
             machine.add_program(replace(program, environment=environment), None)
+            if self.watched_mappings:
+                machine.watch_stores(self.watched_mappings)
             machine.start(seed)
             yield machine
 
