@@ -4,6 +4,9 @@ A language model chose the failures, and wrote the applications in cases/. Their
 defaults, except that Asynq retries every 10 s, and the lock has the expiry of its README. A search has the
 default options, one worker and no shrinking. Its CPU time includes the repetition of the failure.
 
+With `--points`, it measures the cost of a pass instead: the points that the first runs of each safe variant
+cover, and their CPU time. That includes the run without faults, and the second execution of run 0.
+
 It needs Go, Node.js, Redis and etcd, and installs the libraries into the given folder.
 """
 
@@ -38,6 +41,9 @@ CASES: Final = {
     "huey_power": Case("power:api", "no longer queued", "Huey's API reference, SqliteHuey"),
 }
 
+_RUNS_OF_PASS: Final = 3
+"""These runs are all aimed, and for most cases they reach the end of the survey's points."""
+
 
 def install(folder: Path) -> None:
     shutil.copytree(Path(__file__).with_name("cases"), folder, dirs_exist_ok=True)
@@ -59,20 +65,37 @@ def search(name: str, *, is_safe: bool) -> bool:
     return is_right
 
 
+def measure_points(name: str) -> bool:
+    """Print the row of the case in the current folder, and return whether its safe variant has passed."""
+    start, faults = read_cpu_seconds(), [CASES[name].fault]
+    result = simulate_system("./test.py:Safe", faults=faults, runs=_RUNS_OF_PASS, shrink=0, workers=1)
+    seconds, points = read_cpu_seconds() - start, result.to_json()["points"]
+    if not result:
+        log(f"{name}: {result}")
+    tried = sum(point["tried"] for point in points)
+    print(f"| {name} | {tried} of {len(points)} | {seconds:.1f} | {tried / seconds:.1f} |", flush=True)
+    return bool(result)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.applications", description=__doc__)
     parser.add_argument(
         "--into", type=Path, required=True, metavar="DIR", help="the folder for the libraries"
     )
     parser.add_argument("--only", action="append", choices=CASES, help="only this case; repeatable")
-    parser.add_argument("--safe", action="store_true", help="run the safe variants instead")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--safe", action="store_true", help="run the safe variants instead")
+    modes.add_argument("--points", action="store_true", help="measure the points per CPU second instead")
     args = parser.parse_args()
     install(args.into)
-    print("| case | result | CPU s |\n|---|---|--:|")
+    if args.points:
+        print("| case | points | CPU s | points per CPU s |\n|---|--:|--:|--:|")
+    else:
+        print("| case | result | CPU s |\n|---|---|--:|")
     are_right = []
     for name in args.only or CASES:
         with chdir(args.into / name):
-            are_right.append(search(name, is_safe=args.safe))
+            are_right.append(measure_points(name) if args.points else search(name, is_safe=args.safe))
     sys.exit(0 if all(are_right) else 1)
 
 

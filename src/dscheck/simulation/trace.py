@@ -20,6 +20,7 @@ from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import Finding
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.simulation.machines.machine import Caveats, Chunk, HostFile
+from dscheck.simulation.machines.program import Program
 from dscheck.simulation.settings import Settings
 
 Fate = Literal["delivered", "delayed", "duplicated", "dropped", "partitioned", "down", "pending"]
@@ -141,6 +142,8 @@ class Run:
     """The files that each node left, by their relative paths."""
     host_files: Sequence[HostFile] = ()
     """The host's files that each node has read, in the order of time."""
+    programs: Mapping[str, Program] = field(default_factory=dict)
+    """The first command of each server."""
     disk_events: Sequence[DiskEvent] = ()
     node_events: Sequence[NodeEvent] = ()
     failure: Failure | None

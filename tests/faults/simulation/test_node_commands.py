@@ -185,6 +185,17 @@ def test_simulated_command_that_keeps_failing_is_restarted_with_backoff(record, 
 
 @pytest.mark.exhaustive
 @supervised
+def test_expensive_calls_are_made_less_often(record):
+    counts = []
+    for script in ("echo ok", "i=0; while [ $i -lt 800 ]; do echo > /dev/null; i=$((i + 1)); done; echo ok"):
+        expect(record("--simulate", "--runs", "1", call=in_shell(script)), 0)
+        counts.append(Path("run/history.jsonl").read_text().count('"invoke"'))
+        shutil.rmtree("run")
+    assert counts[0] > 3 * counts[1]
+
+
+@pytest.mark.exhaustive
+@supervised
 def test_command_that_exits_until_a_peer_is_up_may_exit_often(record):
     script = """import os, socket, sys, time
 socket.socket().connect_ex((sys.argv[1], 9))

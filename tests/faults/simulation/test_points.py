@@ -13,9 +13,11 @@ from dscheck.common.stored import StoredFileError
 from dscheck.harness.plan import ONE_CONNECTION, SECOND, CallStep, FaultStep, Plan
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.points.aiming import Aiming
-from dscheck.simulation.points.aims import Aim
+from dscheck.simulation.points.aims import Aim, sort_aims, sort_by_difference
+from dscheck.simulation.points.coverage import Hit
 from dscheck.simulation.points.discovery import Discovery, Novelty
-from dscheck.simulation.points.episodes import AimedPlan
+from dscheck.simulation.points.episodes import AimedPlan, size_run
+from dscheck.simulation.points.follow_ups import Feedback
 from dscheck.simulation.points.messages import Conversation
 from dscheck.simulation.points.survey import ANY_NODE, Point, Survey
 from dscheck.simulation.search.series import Seeds
@@ -64,8 +66,8 @@ def test_prepared_statement_keeps_its_name_and_is_one_message():
     assert sql.name_request(2, bind) == sql.name_request(SECOND, bind) == "`DELETE jobs`"
 
 
-def draw(seed, discoveries=(), points=POINTS, **changes):
-    settings, plan = Aiming(replace(SETTINGS, **changes), Survey(points, 1)).draw(seed, dict(discoveries))
+def draw(seed, feedback=(), points=POINTS, **changes):
+    settings, plan = Aiming(replace(SETTINGS, **changes), Survey(points, 1)).draw(seed, dict(feedback))
     plan.validate(settings)
     assert Plan.from_json(plan.to_json()).steps == plan.steps
     return plan
@@ -78,11 +80,10 @@ def draw_faults(seed, **changes):
     return [step for step in steps if isinstance(step, FaultStep) and step.only != ONE_CONNECTION]
 
 
-def test_each_point_of_the_role_gets_a_long_and_a_short_fault_before_any_is_repeated():
-    faults = [fault for seed in (0, 1, 2, 4, 5, 6, 9, 10) for fault in draw_faults(seed)]
+def test_each_point_of_the_role_gets_a_long_fault_and_then_a_short_one():
+    faults = [fault for seed in (0, 1, 2, 4, 5, 6, 9) for fault in draw_faults(seed)][:40]
     assert len(faults) == len({(fault.point, fault.duration) for fault in faults}) == 40
-    assert {fault.duration for fault in faults[:8]} == {90 * SECOND}
-    assert {fault.duration for fault in faults} == {20 * SECOND, 90 * SECOND}
+    assert [fault.duration for fault in faults] == [90 * SECOND] * 20 + [20 * SECOND] * 20
     assert {tuple(sorted(fault.nodes)) for fault in faults} == {("api-1", "api-2")}
 
 
@@ -93,12 +94,58 @@ def test_options_set_the_durations():
     assert draw_faults(0, drawn=("duration",))[-1].duration == 90 * SECOND
 
 
-def test_a_discovered_point_is_tried_once_after_each_fault_that_has_led_there():
+def test_the_points_that_differ_most_come_first():
+    requests = ("UPDATE jobs", "UPDATE locks", "DELETE jobs")
+    names = [f"{side} sending `{request}` to db" for request in requests for side in ("before", "after")]
+    aims = sort_by_difference(sort_aims([Aim("partition:api", Point("api", name)) for name in names]))
+    order = [aim.point.name.split("`")[1] for aim in aims]
+    assert sorted(order[:3]) == sorted(requests)
+    assert "DELETE jobs" in order[:2]
+
+
+def test_a_discovered_point_is_tried_again_after_other_faults_only_when_all_have_had_one():
     aim = Aim("pause:api", Point("api", "before sending `RETRY`", phase="error"))
-    found = [Discovery(aim, (leader,), Novelty.NOWHERE) for seed in (0, 1) for leader in draw_faults(seed)]
-    chains = [one for seed in (1, 2, 4) for one in draw(seed, {0: found}).episodes if len(one) > 1]
-    assert [leader for leader, _ in chains] == [one.leaders[0] for one in found]
-    assert {(last.point, last.trigger) for _, last in chains} == {(aim.point.name, "next-point")}
+    found = [Discovery(aim, (leader,), Novelty.NOWHERE) for leader in draw_faults(0)]
+    feedback = {0: Feedback(found), 1: Feedback(hits={Hit.of_aim(aim)})}
+    chains = [[one for one in draw(seed, feedback).episodes if len(one) > 1] for seed in (1, 2, 4, 5, 6)]
+    assert list(map(len, chains)) == [1, 0, 0, 3, 0]
+    assert [leader for own in chains for leader, _ in own] == [one.leaders[0] for one in found]
+    assert {(last.point, last.trigger) for own in chains for _, last in own} == {
+        (aim.point.name, "next-point")
+    }
+
+
+def test_points_that_any_restart_reaches_follow_only_the_less_promising_crashes():
+    points = [*POINTS, Point("api", "after receiving 0"), Point("api", "after receiving 1")]
+    options = {"points": points, "faults": ("kill:api",)}
+    aims = [Aim("kill:api", Point("api", f"before sending {name}", phase="recovery")) for name in "abcdef"]
+    found = [Discovery(aim, (draw_faults(0, **options)[0],), Novelty.IN_START) for aim in aims]
+    episodes = [one for seed in (1, 2) for one in draw(seed, {0: Feedback(found)}, **options).episodes]
+    followers = [step.point for chain in episodes for step in chain[1:]]
+    assert sorted(followers) == [aim.point.name for aim in aims]
+    episodes = draw(2, {0: Feedback()}, **options).episodes
+    assert all(len(chain) == 1 for chain in episodes)
+    options["points"] = [*POINTS[-4:], *points[-2:]]
+    chains = [chain for chain in draw(1, {0: Feedback(found)}, **options).episodes if len(chain) > 1]
+    assert [(chain[0].point[:15], len(chain)) for chain in chains] == [("after receiving", n) for n in (5, 3)]
+
+
+def test_a_missed_point_of_the_first_start_gets_one_more_start():
+    start = [Point("api", f"before sending {name}", phase="start") for name in "abc"]
+    feedback = {0: Feedback(hits={Hit.of_aim(Aim("kill:api", point)) for point in start[:2]}), 1: Feedback()}
+    runs = [draw(seed, feedback, [*POINTS, *start], faults=("kill:api",)).steps for seed in (1, 2, 4)]
+    assert [[step.point for step in steps] for steps in runs] == [["before sending c"], [], []]
+
+
+def test_the_last_points_of_the_first_start_get_short_runs_beyond_the_default_number():
+    start = [Point("api", "after writing `log`", phase="start", occurrence=number) for number in range(2, 9)]
+    aiming = Aiming(replace(SETTINGS, faults=("kill:api",)), Survey([POINTS[-1], *start], 1))
+    plans = [aiming.draw(seed, {})[1] for seed in (1, 2, 4, 5, 6, 9, 10)]
+    assert [bool(plan.episodes) for plan in plans] == [False] * 6 + [True]
+    assert max(len(plan.steps) for plan in plans) <= 17
+    assert aiming.further_runs == 8
+    assert aiming.estimate_rest([0], 1, aiming.aims).runs == 9
+    assert aiming.estimate_rest(range(10), 10, aiming.aims) is None
 
 
 def test_points_of_the_first_start_share_a_run_unless_their_kind_repeats():
@@ -204,6 +251,22 @@ def test_data_is_durable_only_after_its_sync(side, run_at):
     run = run_at("power:store", f"{side} syncing `journal-*`", duration=0.2)
     assert list_words(run, "store", run.faults[0].end)[-2:] == ["ADD", "10"]
     assert run.files["store"]["project/journal-1"].startswith(b"10\n") == (side == "after")
+
+
+@pytest.mark.slow
+@supervised
+@pytest.mark.parametrize("guess", ["worker-1", "worker-2"])
+def test_a_point_of_recovery_is_not_hit_at_another_replica(guess):
+    setup = simulate_system(JOBS, server_settings={"SAFE": "1"}, time=1e-9)._setup
+    options = {"point": "before sending `PAY` to store", "wait": 60 * SECOND}
+    first = FaultStep(0, "kill:worker", 5 * SECOND, ("worker-1", "worker-2"), "point", **options)
+    episodes = [[first, replace(first, trigger="next-point", nodes=(guess,))]]
+    with open_runner(setup) as runner:
+        runner = runner.with_settings(size_run(setup.settings, episodes))
+        run = runner.attempt(AimedPlan(0, (), episodes=episodes), Budget(Limits())).run
+        assert runner.attempt(run.plan, Budget(Limits())).run.digest == run.digest
+    crash, second = run.faults
+    assert (second.nodes, second.begin > crash.end) == (crash.nodes, True)
 
 
 @pytest.mark.slow

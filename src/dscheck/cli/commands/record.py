@@ -20,6 +20,7 @@ from urllib.parse import quote
 import click
 from click.core import ParameterSource
 
+from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import derive_option, parse_seconds, strictness_options
 from dscheck.cli.options.saved_plan import apply_plan
 from dscheck.cli.options.sections import SectionedCommand, option, stack
@@ -32,7 +33,7 @@ from dscheck.common import shared_options
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.option_names import format_flag, use_formatter
-from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.options import Option, OptionError, from_arguments
 from dscheck.common.platforms import require_posix
 from dscheck.common.shared_options import (
     CONSISTENCY,
@@ -90,7 +91,7 @@ _outputs: Final = Outputs(
 )
 
 _ONLY_SIMULATED_FAULTS: Final = tuple(fault for fault in SIMULATED_FAULTS if fault not in FAULTS)
-_ONLY_SIMULATED_OPTIONS: Final = ("runs", "shrink", "workers", "progress")
+_ONLY_SIMULATED_OPTIONS: Final = ("runs", "shrink", "workers", "checkpoint", "progress")
 _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names", "processes")
 _UNCHECKED: Final = dict.fromkeys(
     ("verify", "consistency", "model", "strict", "output_json", "output_junit"), False
@@ -259,9 +260,15 @@ _OPTIONS: Final = (
         help="Run the servers in simulated time, many times, and check each run. A failure is shrunk, "
         "and repeats exactly. Each run draws --for and --rate, unless they are given.",
     ),
-    derive_option("runs", RUNS.adapt(section="Simulated time", default_text="20; no limit with --time")),
+    derive_option(
+        "runs", RUNS.adapt(section="Simulated time", default_text="20 to 50; no limit with --time")
+    ),
     derive_option("shrink", SHRINK.adapt(section="Simulated time", default_text="200")),
     derive_option("workers", WORKERS.adapt(section="Simulated time", maximum=None)),
+    derive_option(
+        "checkpoint",
+        Option("Simulated time", "folder", "Save the results of the runs in DIR, for `dscheck resume DIR`."),
+    ),
     option("Checks", "--verify", is_flag=True, help="Also check the history and write an HTML report."),
     derive_option(
         "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")
@@ -316,7 +323,9 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
     given = [name for name in options if ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE]
     _refuse_other_mode(ctx, given, options)
     if options["simulate"]:
-        ctx.exit(_simulate(target, into, given, options))
+        with offer_new_search(ctx, options["checkpoint"]), store_command(ctx, options["checkpoint"]):
+            status = _simulate(target, into, given, options)
+        ctx.exit(status)
     system, url = resolve_system(target)  # there is a URL only for the user's own server
     if options["endpoint"] is not None:
         url = _add_endpoint(url, options["endpoint"])

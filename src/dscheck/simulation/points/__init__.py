@@ -8,6 +8,7 @@ random time seldom does either. See also docs/design/fault-testing.md#points. In
     aims        which faults are tried at which points, and in which order
     discovery   finds further points in the runs with faults
     aiming      divides the aims among the seeds
+    follow_ups  what a seed adds, from the results of earlier ones
     episodes    executes the aims of one run
     coverage    reports which points the runs have tried
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import zip_longest
 from random import Random
@@ -22,7 +23,7 @@ _BEYOND_NETWORK: Final = re.compile(r"^before receiving|^\w+ syncing|sending .* 
 _BEFORE_REQUEST: Final = re.compile(r"before sending (?!the reply|an empty reply)")
 _POSTGRES_LOCK: Final = "`postmaster.pid`"
 """It gets no faults. If a crash leaves it empty, PostgreSQL refuses to start, which hides all other bugs."""
-_CRASHES_PER_START: Final = 3
+_QUOTED: Final = re.compile(r"`([^`]*)`")
 
 _Item = TypeVar("_Item")
 
@@ -61,7 +62,16 @@ def _can_have_effect(aim: Aim) -> bool:
     return not (aim.kind in NETWORK_FAULTS and _BEYOND_NETWORK.search(name))
 
 
-def rank_aim(aim: Aim) -> tuple[bool, ...]:
+class Rank(NamedTuple):
+    """What makes an aim less promising, with the gravest first."""
+
+    is_rare: bool
+    is_between_outputs: bool
+    is_read: bool
+    is_of_timer: bool
+
+
+def rank_aim(aim: Aim) -> Rank:
     """Other nodes see only what a node sends, so the points before its writes differ most.
 
     A fault of the network matters as much after a request, whose reply is then lost. So does a crash after a
@@ -72,7 +82,13 @@ def rank_aim(aim: Aim) -> tuple[bool, ...]:
     changes_file = bool(_FILE_CHANGE.match(point.name))
     is_at_output = changes_file or point.name.startswith(("before sending", "before syncing", after))
     is_read = bool(_WITHOUT_EFFECT.search(point.name))
-    return not (point.is_repeated or changes_file), not is_at_output, is_read, not point.needs_calls
+    return Rank(not (point.is_repeated or changes_file), not is_at_output, is_read, not point.needs_calls)
+
+
+def is_promising(aim: Aim) -> bool:
+    """Return whether its point is at an output that may have an effect. Others resemble a neighbour."""
+    rank = rank_aim(aim)
+    return not (rank.is_rare or rank.is_between_outputs or rank.is_read)
 
 
 def sort_aims(aims: Sequence[Aim]) -> list[Aim]:
@@ -83,7 +99,36 @@ def sort_aims(aims: Sequence[Aim]) -> list[Aim]:
     return sorted(shuffled, key=rank_aim)
 
 
-def group_start_aims(aims: Sequence[Aim]) -> list[list[Aim]]:
+def sort_by_difference(aims: Sequence[Aim]) -> list[Aim]:
+    """Reorder sorted aims, so that each is promising, and differs from those before it.
+
+    The points around one request resemble each other most. Less so do requests with one verb, such as
+    `UPDATE jobs` and `UPDATE locks`, and the points of one role.
+    """
+    uses, left, result = Counter[tuple[str, ...]](), {aim: _list_traits(aim) for aim in aims}, list[Aim]()
+    penalties = {aim: _weigh(rank_aim(aim)) for aim in aims}
+
+    def measure_cost(aim: Aim) -> int:
+        return penalties[aim] + sum(weight * uses[trait] for trait, weight in left[aim].items())
+
+    while left:
+        result.append(min(left, key=measure_cost))
+        uses.update(left.pop(result[-1]).keys())
+    return result
+
+
+def _weigh(rank: Rank) -> int:
+    return 64 * rank.is_rare + 32 * rank.is_between_outputs + 16 * rank.is_read + 8 * rank.is_of_timer
+
+
+def _list_traits(aim: Aim) -> dict[tuple[str, ...], int]:
+    """Return what an aim may have in common with another, each with its weight."""
+    role, name = aim.point.role, aim.point.name
+    subject = quoted[1] if (quoted := _QUOTED.search(name)) else name.partition(" ")[2]
+    return {("subject", role, subject): 12, ("verb", role, subject.partition(" ")[0]): 2, ("role", role): 1}
+
+
+def group_start_aims(aims: Sequence[Aim], size: int) -> list[list[Aim]]:
     """Divide one fault's aims at one role into the groups that share a first start.
 
     After a crash, a node begins its start again, and so reaches the later points. But it may repeat or skip
@@ -94,7 +139,7 @@ def group_start_aims(aims: Sequence[Aim]) -> list[list[Aim]]:
     for aim in sorted(_spread(aims), key=rank_aim):
         if aim.point.occurrence > 1:
             groups.append([aim])
-        elif 0 < len(shared) < _CRASHES_PER_START:
+        elif 0 < len(shared) < size:
             shared.append(aim)
         else:
             shared = [aim]

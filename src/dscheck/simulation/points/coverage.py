@@ -43,7 +43,7 @@ _TRIGGERS: Final[dict[Phase, PointTrigger]] = {
 }
 
 
-class _Hit(NamedTuple):
+class Hit(NamedTuple):
     """What identifies an aim, and the faults that have begun there."""
 
     fault: str
@@ -53,12 +53,12 @@ class _Hit(NamedTuple):
     occurrence: int
 
     @classmethod
-    def of_aim(cls, aim: Aim) -> _Hit:
+    def of_aim(cls, aim: Aim) -> Hit:
         point = aim.point
         return cls(aim.fault, point.role, point.name, _TRIGGERS[point.phase], point.occurrence)
 
     @classmethod
-    def of_fault(cls, fault: Fault, role: str) -> _Hit:
+    def of_fault(cls, fault: Fault, role: str) -> Hit:
         assert fault.step is not None
         occurrence = fault.step.trigger_count if fault.step.trigger == "start-point" else 1
         return cls(_get_name(fault), role, fault.point, fault.step.trigger, occurrence)
@@ -80,8 +80,8 @@ def _describe_hit(fault: str, target: str) -> str:
 
 @dataclass
 class Coverage:
-    aims: dict[_Hit, Aim] = field(default_factory=dict)
-    hits: set[_Hit] = field(default_factory=set)
+    aims: dict[Hit, Aim] = field(default_factory=dict)
+    hits: set[Hit] = field(default_factory=set)
     longest: dict[str, int] = field(default_factory=dict)
     """The longest duration of each kind of outage that struck."""
     depth: int = 0
@@ -94,7 +94,7 @@ class Coverage:
             end = max(fault.end for fault in chain)
             if following is None or any(end <= time <= following[0].begin for time in run.progress_times):
                 hits = [fault for fault in chain if fault.point and fault.has_struck]
-                coverage.hits.update(_Hit.of_fault(fault, roles[fault.nodes[0]]) for fault in hits)
+                coverage.hits.update(Hit.of_fault(fault, roles[fault.nodes[0]]) for fault in hits)
                 coverage.depth = max(coverage.depth, len(hits))
         outages = (fault for fault in run.faults if fault.has_struck and fault.kind in OUTAGES)
         coverage._add_durations((fault.kind, fault.end - fault.begin) for fault in outages)
@@ -102,7 +102,7 @@ class Coverage:
 
     def add_aims(self, aims: Iterable[Aim]) -> None:
         for aim in aims:
-            self.aims.setdefault(_Hit.of_aim(aim), aim)
+            self.aims.setdefault(Hit.of_aim(aim), aim)
 
     def update(self, other: Coverage) -> None:
         self.add_aims(other.aims.values())
@@ -114,6 +114,9 @@ class Coverage:
         for kind, duration in durations:
             self.longest[kind] = max(duration, self.longest.get(kind, 0))
 
+    def list_untried(self) -> list[Aim]:
+        return sorted(aim for hit, aim in self.aims.items() if hit not in self.hits)
+
     def list_facts(self, *, verbose: bool) -> Iterator[Fact]:
         for text in self._describe_points():
             yield Fact("covered", text, "note")
@@ -122,7 +125,7 @@ class Coverage:
             parts.append(f"longest {kind} {format_duration(duration / SECOND)}")
         if parts:
             yield Fact("covered", "; ".join(parts), "note")
-        untried = sorted(aim for hit, aim in self.aims.items() if hit not in self.hits)
+        untried = self.list_untried()
         if verbose:
             for aim in untried:
                 point = aim.point
@@ -130,9 +133,7 @@ class Coverage:
                 text = f"{aim.kind} {point.role} {point.name}{occurrence}, in {_PHASES[point.phase]}"
                 yield Fact("untried", text, "note")
         elif untried:
-            advice = (
-                f"{format_option('verbose', 'True')} lists them; to try more, raise {format_option('runs')}"
-            )
+            advice = f"{format_option('verbose', 'True')} lists them"
             yield Fact("untried", f"{plural(len(untried), 'point')}: {advice}", "note")
 
     def _describe_points(self) -> Iterator[str]:

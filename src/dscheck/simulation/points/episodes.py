@@ -18,7 +18,8 @@ between two of them is a call of the plan, with `is_check`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections import Counter, deque
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from random import Random
@@ -30,12 +31,16 @@ from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan,
 from dscheck.harness.recovery import BACKOFF_FACTOR
 from dscheck.harness.run import Harness
 from dscheck.simulation.nodes import MAX_LOOKAHEAD
-from dscheck.simulation.points.survey import Survey, SurveyPlan, choose_call_interval
+from dscheck.simulation.points.survey import Survey, SurveyPlan, choose_call_interval, find_roles
 from dscheck.simulation.rules import OpenPlan
 from dscheck.simulation.settings import Settings
 
 Chain = Sequence[FaultStep]
-"""The steps of an episode's faults, without their times."""
+"""The steps of an episode's faults, without their times.
+
+A later step that names only one of several replicas is aimed at a recovery. It moves to the node that the
+step before it has hit, since the others reach its point in their normal operation.
+"""
 
 REST: Final = 4 * SECOND
 """The time in which nodes can start and connect."""
@@ -81,6 +86,12 @@ class Episodes:
         self._harness, self._settings, self._plan = harness, settings, plan
         self._clock, self._nodes, self._load = environment
         self._rng, self._calls = Random(f"{plan.seed} episodes"), 0
+        survey = plan.survey or Survey((), idle_rate=0)
+        self._call_share = survey.call_share
+        normal = [point for point in survey.points if point.phase == "normal"]
+        called = {point.name for point in normal if point.needs_calls and point.is_repeated}
+        self._uncalled_points = {point.name for point in normal} - called
+        """Further calls are unlikely to lead to these."""
 
     def run(self) -> None:
         """Add all steps, the last of which is a call. The harness must have started, and may then recover."""
@@ -103,26 +114,47 @@ class Episodes:
         self._clock.advance(REST)
 
     def _run_episode(self, chain: Chain) -> None:
-        nemesis, time = self._harness.nemesis, self._choose_time()
-        for fault in chain:
-            self._add(replace(fault, time=time))
-        for injection in nemesis.injections[-len(chain) :]:
+        unadded = deque(chain)
+        waiting = deque(self._add_faults(unadded))
+        while waiting:
+            injection = waiting.popleft()
             self._lead_to_point(injection)
-            if injection.fault:
-                self._call_during(max(0, injection.fault.end - self._clock.now))
-        nemesis.wait_until_healed()
+            if fault := injection.fault:
+                if unadded and not waiting:
+                    unadded[0] = replace(unadded[0], nodes=fault.nodes)
+                    waiting += self._add_faults(unadded)
+                self._call_during(max(0, fault.end - self._clock.now))
+        self._harness.nemesis.wait_until_healed()
+
+    def _add_faults(self, steps: deque[FaultStep]) -> Iterator[Injection]:
+        """Take the first step, and the further ones up to one whose node is not known yet."""
+        time, roles = self._choose_time(), find_roles(self._settings)
+        replicas = Counter(roles.values())
+        while True:
+            self._add(replace(steps.popleft(), time=time))
+            yield self._harness.nemesis.injections[-1]
+            if not steps or len(steps[0].nodes) < replicas[roles[steps[0].nodes[0]]]:
+                return
 
     def _lead_to_point(self, injection: Injection) -> None:
+        """An application's calls get rarer if a timer or an earlier fault is what leads to the point."""
+
         def is_over() -> bool:
             return injection.fault is not None or injection.is_skipped
 
-        interval = max(choose_call_interval(self._settings), injection.step.wait // _MAX_ROUNDS)
+        step, leader = injection.step, injection.leader and injection.leader.fault
+        interval = max(choose_call_interval(self._settings), step.wait // _MAX_ROUNDS)
+        slows_down = bool(self._settings.roles and (leader or step.point in self._uncalled_points))
         self._clock.advance(_LEAD)
+        if slows_down and leader:  # its own calls are under way
+            self._clock.advance(max(0, leader.end - self._clock.now), is_over)
         for _ in range(_MAX_ROUNDS):
             if is_over():
                 return
             self._add_calls(self._draw_burst())
             self._clock.advance(interval, is_over)
+            if slows_down:
+                interval *= 2
         while not is_over():
             self._clock.advance(SECOND, is_over)
 
@@ -131,8 +163,9 @@ class Episodes:
         self._add_calls(1)
         if duration > REST:
             # Some times are equal, so that their calls overlap.
-            delays = [duration - self._rng.randrange(duration // 4) for _ in range(2 * _LATE_CALLS)]
-            delays = self._rng.choices(delays, k=_LATE_CALLS)
+            count = max(2, round(_LATE_CALLS * self._call_share))
+            delays = [duration - self._rng.randrange(duration // 4) for _ in range(2 * count)]
+            delays = self._rng.choices(delays, k=count)
             for delay in sorted(set(delays)):
                 self._add_calls(delays.count(delay), delay - _LEAD)
         self._add_calls(

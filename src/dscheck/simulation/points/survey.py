@@ -30,6 +30,9 @@ _SAME_MOMENT: Final = 50 * MILLISECOND
 """Two events may share the point between them if they are at most this far apart."""
 _MAX_OCCURRENCES: Final = 8
 """In the first start, so many events of one kind have their own points, as the commits of migrations do."""
+_USUAL_CALL_COST: Final = 256
+"""The system calls of all nodes for one call. A request to a service takes fewer, a new interpreter more."""
+_LEAST_CALL_SHARE: Final = 1 / 16
 
 Phase = Literal["start", "normal", "recovery", "error"]
 
@@ -56,6 +59,8 @@ class Survey(NamedTuple):
     """The role and the kind of each event of normal operation."""
     start_kinds: frozenset[tuple[str, str]] = frozenset()
     """Those of the events before that."""
+    call_share: float = 1.0
+    """A factor for the number of calls in a run. It is below 1 if an application's calls are expensive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +92,7 @@ def plan_survey(settings: Settings, seed: int) -> tuple[Settings, Plan]:
 
 
 def read_survey(run: Run, restartable_roles: Collection[str]) -> Survey:
-    """Only `restartable_roles` get points in the first start."""
+    """Only `restartable_roles` get points in the first start. The run needs its `call_logs`."""
     roles, length = find_roles(run.settings), _CALLS * choose_call_interval(run.settings)
     events = [event._replace(time=event.time - run.start_time) for event in run.node_events]
     normal = [event for event in events if _START <= event.time < _START + 2 * length]
@@ -106,7 +111,18 @@ def read_survey(run: Run, restartable_roles: Collection[str]) -> Survey:
         idle_rate=sum(event.time >= _START + length for event in normal) * SECOND / length,
         normal_kinds=frozenset((roles[event.node], event.kind) for event in events if event.time >= _START),
         start_kinds=frozenset((roles[event.node], event.kind) for event in events if event.time < _START),
+        call_share=_choose_call_share(run, length) if run.settings.roles else 1.0,
     )
+
+
+def _choose_call_share(run: Run, length: int) -> float:
+    """Compare the system calls in the time with calls and in that without. Each has this `length`."""
+    lines = (line for log in run.call_logs.values() for line in log.splitlines())
+    periods = Counter((int(line.partition(b" ")[0]) - run.start_time - _START) // length for line in lines)
+    cost, share = (periods[0] - periods[1]) / _CALLS, 1.0
+    while share * cost > _USUAL_CALL_COST and share > _LEAST_CALL_SHARE:
+        share /= 2
+    return share
 
 
 def _list_points(role: str, events: Sequence[NodeEvent], length: int) -> Iterator[Point]:

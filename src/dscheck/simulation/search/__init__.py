@@ -9,6 +9,7 @@ In reading order:
     failure_doubts     recognises a failure that the simulation itself may have caused
     series             what each seed runs: a new plan, or a variation of a run with rare `features`
     seeds              runs them in parallel, here (each on one core, by `affinity`) or on a `cluster`
+    checkpoint         keeps their results for a later search; `continuation` reports what is left
     differences        compares two runs of one plan
     tally              adds up the runs and their `statistics`, up to the first failure
     shrinking          reduces the plan of that failure, by `blocks` of steps far from its `witness`

@@ -13,7 +13,7 @@ import hashlib
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -24,7 +24,7 @@ from dscheck.common.report.tree import Fact
 from dscheck.common.stored import Format, StoredFileError
 from dscheck.common.text import escape_unprintable
 from dscheck.harness.relocation import Relocation, replace_paths
-from dscheck.simulation.machines.fixed_files import CONSTANT_FILES
+from dscheck.simulation.machines.fixed_files import CONSTANT_FILES, TABLES
 from dscheck.simulation.trace import Run
 
 _FILE: Final = "host-files.json"
@@ -35,6 +35,15 @@ _BYTECODE: Final = re.compile(r"__pycache__/([^/.]+)\.[^/]+\.pyc$")
 """A cache, which stands for its source."""
 _INDEXES: Final = ("/ld.so.cache", "/pyvenv.cfg", ".pth")
 """These say where other files are, and differ in each installation. The files that they lead to count."""
+
+
+def list_sources(paths: Iterable[str]) -> list[str]:
+    """Return the files whose content decides what a run does, given the paths that it has read.
+
+    The tables of users and hosts are left out, since unrelated installations add to them.
+    """
+    sources = {_BYTECODE.sub(r"\1.py", path) for path in paths}.difference(CONSTANT_FILES, TABLES)
+    return sorted(path for path in sources if not path.endswith(_INDEXES))
 
 
 @dataclass(frozen=True)

@@ -33,6 +33,7 @@ from dscheck.consistency.level_result import format_given_up
 from dscheck.harness.plan import SECOND
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
 from dscheck.simulation.points.coverage import Coverage
+from dscheck.simulation.search.continuation import Continuation
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failed_run import (
     FailedRun,
@@ -88,6 +89,7 @@ class Simulation(Outcome):
     folder: Path | None = None
     """Where a run was saved."""
     _coverage: Coverage = field(default_factory=Coverage)
+    _continuation: Continuation = field(default_factory=Continuation)
     _limits_of_pass: tuple[str, ...] = ()
     _setup: Setup
     _example: Trial | None
@@ -200,6 +202,7 @@ class Simulation(Outcome):
             yield Fact("checked", ", ".join([plural(self.runs, "run"), *self.statistics.summarise()]), "note")
         if not self.failure:
             yield from self._coverage.list_facts(verbose=verbose)
+            yield from self._continuation.list_facts(has_untried=bool(self._coverage.list_untried()))
         yield from (Fact(title, text, "note") for title, text in account.rows())
         if self._shows_errors and not verbose:
             yield from self._list_errors()
@@ -320,6 +323,7 @@ class Simulation(Outcome):
             "stop": self.stop or None,
             "account": self.account.to_json(),
             **self._coverage.to_json(),
+            **self._continuation.to_json(),
             "caveats": {
                 "system_calls": sorted(self.caveats.system_calls),
                 "syncs": sorted(self.caveats.syncs),

@@ -33,8 +33,13 @@ _REPEAT_INTERVAL: Final = 20
 """One seed in so many is run twice, starting with the first, to test that the program is deterministic."""
 
 
-def run_draft(runner: Runner, budget: Budget, first_seed: int, draft: Draft) -> Summary:
-    """Run and check one seed. A DscheckError or the time limit gives a summary too, and is not raised."""
+def run_draft(
+    runner: Runner, budget: Budget, first_seed: int, draft: Draft, first_new: int | None = None
+) -> Summary:
+    """Run and check one seed. A DscheckError or the time limit gives a summary too, and is not raised.
+
+    `first_new` is the first seed of this search that no checkpoint has.
+    """
     seed, usual_calls = draft.plan.seed, runner.setup.settings.calls
     runner, repeats, difference = runner.with_settings(draft.settings), None, None
     # Only a run in virtual time can repeat exactly.
@@ -57,14 +62,14 @@ def run_draft(runner: Runner, budget: Budget, first_seed: int, draft: Draft) -> 
     except DscheckError as error:  # it is raised later, unless a lower seed fails
         return Summary(seed=seed, status="error", error=_make_portable(error))
     summary = Summary.of(trial, runner.setup.workload)
-    summary.coverage.add_aims(discovery.aim for discovery in parent.discoveries)
+    summary.coverage.add_aims(discovery.aim for discovery in parent.feedback.discoveries)
     summary = replace(summary, repeats=repeats, difference=difference, parent=parent)
     # A seed may draw far more calls than the settings say. If such a run is undecided only because it reached
     # a limit, it gets a separate status, since the user did not request that size.
     if trial.is_too_large and draft.settings.calls > 2 * usual_calls:
         summary = replace(summary, status="too large")
     # The full record of a run is large, so it is kept only if the report may show it.
-    needs_run = seed == first_seed or summary.status in ("failed", "undecided")
+    needs_run = seed in (first_seed, first_new) or summary.status in ("failed", "undecided")
     return summary if needs_run else replace(summary, run=None)
 
 
@@ -75,7 +80,7 @@ def _make_portable(error: DscheckError) -> DscheckError:
 
 def run_locally(runner: Runner, budget: Budget, workers: int, seeds: Seeds) -> Summaries:
     """Yield the summary of each seed's run, from this process or from forked workers."""
-    run = partial(run_draft, runner, budget, seeds.range.start)
+    run = partial(run_draft, runner, budget, seeds.range.start, first_new=seeds.first_new)
     if workers == 1 or not can_fork():
         with runner.pinned():
             yield from map(run, iter(seeds.take, None))

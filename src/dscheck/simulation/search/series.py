@@ -19,7 +19,7 @@ A search that begins at seed 12 thus runs 0 to 9 first, without counting them.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 from random import Random
@@ -28,8 +28,10 @@ from typing import Final, NamedTuple
 from dscheck.harness.plan import CallStep
 from dscheck.simulation.plan import draw_plan, vary_plan
 from dscheck.simulation.points.aiming import SERIES, Aiming
-from dscheck.simulation.points.discovery import Discovery, discover
+from dscheck.simulation.points.coverage import Coverage
+from dscheck.simulation.points.discovery import discover
 from dscheck.simulation.points.episodes import AimedPlan
+from dscheck.simulation.points.follow_ups import Feedback
 from dscheck.simulation.rules import OpenPlan
 from dscheck.simulation.search.features import Feature, Occurrence, find_features
 from dscheck.simulation.settings import Settings
@@ -56,15 +58,14 @@ class Parent(NamedTuple):
     """Its fault rules, and all steps that they led to."""
     features: Mapping[Feature, Occurrence]
     """An aimed run has none, and so is not varied."""
-    discoveries: Sequence[Discovery] = ()
+    feedback: Feedback = Feedback()
 
     @classmethod
     def of(cls, draft: Draft, run: Run) -> Parent:
         if isinstance(draft.plan, AimedPlan):
             survey = draft.plan.survey
-            return cls(
-                draft.settings, OpenPlan(run.plan.seed, ()), {}, [*discover(run, survey)] if survey else []
-            )
+            feedback = Feedback([*discover(run, survey)] if survey else [], Coverage.of(run).hits)
+            return cls(draft.settings, OpenPlan(run.plan.seed, ()), {}, feedback)
         return cls(draft.settings, replace(draft.plan, steps=run.plan.steps), find_features(run))
 
 
@@ -92,17 +93,27 @@ class Seeds:
     4. Seeds 10 and 11 are handed out only when 22 needs them.
 
     Without `varies`, every seed is a new plan, and none is postponed. A seed to which `aiming` gives aims is
-    no variation, and has the parents that `aiming` names.
+    no variation, and has the parents that `aiming` names. The `stored` seeds are not handed out: the caller
+    adds their results from a checkpoint.
     """
 
     def __init__(
-        self, settings: Settings, seeds: range, *, varies: bool, aiming: Aiming | None = None
+        self,
+        settings: Settings,
+        seeds: range,
+        *,
+        varies: bool,
+        aiming: Aiming | None = None,
+        stored: Collection[int] = (),
     ) -> None:
         self._settings, self._varies, self.range, self._aiming = settings, varies, seeds, aiming
-        self._upcoming: Iterator[int] = iter(seeds)
+        self._upcoming: Iterator[int] = (seed for seed in seeds if seed not in stored)
+        self.first_new = next((seed for seed in seeds if seed not in stored), seeds.stop)
         self._postponed: list[int] = []
         """The variations that wait for their possible parents, in order."""
-        self._unrun_earlier = list(range(seeds.start - seeds.start % SERIES, seeds.start))
+        self._unrun_earlier = [
+            seed for seed in range(seeds.start - seeds.start % SERIES, seeds.start) if seed not in stored
+        ]
         """The seeds of the first series that lie before the range, and have not been handed out."""
         self._ended = defaultdict[int, dict[int, Parent | None]](dict)
         """The runs that have ended, by their series and their seed. A run that was cut short is None."""
@@ -170,11 +181,11 @@ class Seeds:
         ended = self._ended[seed // SERIES]
         parents = {other: parent for other in self._list_possible_parents(seed) if (parent := ended[other])}
         if self._aiming and self._aiming.is_aimed(seed):
-            discoveries = {other: parent.discoveries for other, parent in parents.items()}
-            return Draft(*self._aiming.draw(seed, discoveries))
+            feedback = {other: parent.feedback for other, parent in parents.items()}
+            return Draft(*self._aiming.draw(seed, feedback))
         if draft := _vary([parent for parent in parents.values() if parent.features], seed):
             return draft
-        settings = draw_shape(self._settings, seed)
+        settings = draw_shape(self._aiming.fit_load(self._settings) if self._aiming else self._settings, seed)
         return Draft(settings, draw_plan(settings, seed))
 
 

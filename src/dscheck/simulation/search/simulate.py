@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
@@ -33,13 +33,15 @@ from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.points.aiming import SERIES, Aiming, list_aimed_digits
 from dscheck.simulation.points.survey import plan_survey, read_survey
+from dscheck.simulation.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.simulation.search.cluster import run_on_cluster
+from dscheck.simulation.search.continuation import Continuation
 from dscheck.simulation.search.differences import compare_runs
 from dscheck.simulation.search.folder import check_new_folder, save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_keywords
-from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
+from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.result import Simulation, build_result
-from dscheck.simulation.search.seeds import run_locally, search_seeds
+from dscheck.simulation.search.seeds import Summaries, run_locally, search_seeds
 from dscheck.simulation.search.series import Seeds, find_cheap_start
 from dscheck.simulation.search.shrinking import Shrinker
 from dscheck.simulation.search.starting import StartError, check_process_arguments, require_start
@@ -134,13 +136,20 @@ def search(
     into: str | os.PathLike[str] | None,
     progress: Progress | None,
     *,
+    checkpoint: str | os.PathLike[str] | None = None,
     raise_on_interrupt: bool,
 ) -> Simulation:
-    """Run the seeds, shrink the first failure, and save it. The arguments are as for `simulate`."""
+    """Run the seeds, shrink the first failure, and save it. The arguments are as for `simulate_system`."""
     if into is not None:
         check_new_folder(Path(into))
-    with nullcontext() if into is None else saving_failed_start(Path(into)), open_runner(setup) as runner:
-        runs = _Search(request, runner, progress)
+        if checkpoint is not None and Path(checkpoint).resolve().is_relative_to(Path(into).resolve()):
+            raise OptionError(f"{format_option('into')} must be new, so keep the checkpoint elsewhere")
+    with (
+        nullcontext() if into is None else saving_failed_start(Path(into)),
+        open_runner(setup) as runner,
+        nullcontext() if checkpoint is None else open_checkpoint(Path(checkpoint), setup) as stored,
+    ):
+        runs = _Search(request, runner, progress, stored)
         with connected(request.cluster) as machines:
             runs.run(machines)
     result = runs.conclude()
@@ -183,7 +192,17 @@ class _Search:
     the message of an error that ended the shrinking.
     """
 
-    def __init__(self, request: SimulationRequest, runner: Runner, progress: Progress | None) -> None:
+    def __init__(
+        self,
+        request: SimulationRequest,
+        runner: Runner,
+        progress: Progress | None,
+        checkpoint: Checkpoint | None,
+    ) -> None:
+        self._checkpoint = checkpoint
+        self._stored: Collection[int] = checkpoint.summaries if checkpoint else ()
+        """The seeds that an earlier search has run."""
+        self._aiming: Aiming | None = None
         self._request, self._runner, self._progress = request, runner, progress
         self._budget = Budget(Limits())
         self._tally = Tally(allow_vacuous=request.allow_vacuous)
@@ -206,8 +225,9 @@ class _Search:
 
     def _search(self, cluster: Cluster | None) -> None:
         request, runner = self._request, self._runner
-        default_runs = DEFAULT_RUNS if runner.host.is_virtual else 1 + 2 * len(request.faults)
+        default_runs = runner.setup.default_runs if runner.host.is_virtual else 1 + 2 * len(request.faults)
         runs = request.runs or (sys.maxsize if request.time else default_runs)
+        run: Callable[[Seeds], Summaries]
         if cluster is None:
             workers = min(runs, request.workers or default_workers())
             run = partial(run_locally, runner, self._budget, workers)
@@ -221,14 +241,21 @@ class _Search:
         elif runs == sys.maxsize:  # only the time limit ends the search, so any seeds will do
             # Skip ahead if many seeds before `first` would have to run only so that later ones can vary them.
             first = find_cheap_start(first)
-        numbers = range(first, first + runs)
-        survey = self._run_survey(settings, numbers)
+        end = max([first, *(seed + 1 for seed in self._stored)]) + runs
+        survey = self._run_survey(settings, range(first, end))
         if survey and survey.has_failed and settings.roles:
             self._add_survey(survey)
             return
+        if self._checkpoint:
+            self._checkpoint.verify(survey.run if survey else None)
+            run = self._checkpoint.add_to(run)
         try:
+            aiming = self._aiming = self._aim(settings, survey)
+            if aiming and not (request.runs or request.time or first or self._stored):
+                end += aiming.further_runs
+            numbers = range(first, end)
             seeds = Seeds(
-                settings, numbers, varies=runner.host.is_virtual, aiming=self._aim(settings, survey)
+                settings, numbers, varies=runner.host.is_virtual, aiming=aiming, stored=self._stored
             )
             search_seeds(seeds, run, self._tally, self._report_progress)
         finally:
@@ -237,13 +264,17 @@ class _Search:
                 self._add_survey(survey)
 
     def _run_survey(self, settings: Settings, seeds: range) -> Trial | None:
-        """Run the survey, unless no seed is aimed. It counts only if it fails, and then as the first seed."""
+        """Run the survey, if a seed or the checkpoint needs it.
+
+        It counts only if it fails, and then as the first seed.
+        """
         digits = list_aimed_digits(settings)
         needed = range(seeds.start - seeds.start % SERIES, seeds.stop)[:10]  # earlier seeds may be parents
-        if not self._runner.host.is_virtual or not any(seed % 10 in digits for seed in needed):
+        is_needed = self._checkpoint is not None or any(seed % 10 in digits for seed in needed)
+        if not (self._runner.host.is_virtual and is_needed):
             return None
         try:
-            with self._runner.pinned():
+            with self._runner.pinned(), self._runner.logging_calls(bool(settings.roles)):
                 return self._attempt(*plan_survey(settings, seeds.start))
         except DscheckError as error:
             if (settings.draws_load and settings.roles) or isinstance(error, StartError):
@@ -312,7 +343,9 @@ class _Search:
         result = replace(build_result(self._runner, tally, example, self._budget.elapsed()), stop=self._stop)
         if result.failure is None:
             remarks = Account(warnings=tuple(self._warn_of_few_runs()), strict=self._request.strict)
-            return replace(result, account=result.account + remarks)
+            return replace(
+                result, account=result.account + remarks, _continuation=self._describe_continuation()
+            )
         if shrinker is None:
             return result
         failure = replace(
@@ -327,6 +360,19 @@ class _Search:
             failure=failure,
             difference=result.difference or shrinker.difference,
             account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
+        )
+
+    def _describe_continuation(self) -> Continuation:
+        tally, checkpoint = self._tally, self._checkpoint
+        counted = range(tally.first_seed, tally.first_seed + tally.total)
+        new = [seed for seed in counted if seed not in self._stored]
+        rest = self._aiming and self._aiming.estimate_rest(new, counted.stop, tally.coverage.list_untried())
+        return Continuation(
+            remaining_runs=rest.runs if rest else None,
+            remaining_seconds=rest.relative_work * self._budget.elapsed() if rest else None,
+            stored_runs=len(counted) - len(new),
+            checkpoint=checkpoint.folder if checkpoint else None,
+            may_have_checkpoint=self._runner.setup.has_checkpoints,
         )
 
     def _warn_of_few_runs(self) -> Iterator[str]:

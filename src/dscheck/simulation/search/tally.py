@@ -64,6 +64,8 @@ class Summary:
     """It is large, so it is None unless the report may show it."""
     error: DscheckError | None = None
     parent: Parent | None = None
+    host_files: frozenset[str] = frozenset()
+    """The paths that it has read."""
 
     @property
     def ends_search(self) -> bool:
@@ -84,6 +86,7 @@ class Summary:
             given_up_levels=() if verification is None else verification.given_up_levels,
             simulated_time=trial.run.simulated_time,
             run=trial.run,
+            host_files=frozenset(file.path for file in trial.run.host_files),
         )
 
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from time import monotonic
-from typing import Any, Final, Literal
+from typing import Any, ClassVar, Final, Literal
 
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
@@ -37,6 +37,7 @@ from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedEr
 from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
 from dscheck.simulation.search.failure_doubts import find_failure_doubt
+from dscheck.simulation.search.request import DEFAULT_RUNS
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory, find_workload
@@ -192,6 +193,9 @@ class Setup:
     tables: Mapping[str, str] = field(default_factory=dict)
     """In a replay, the saved run's /etc/passwd and the like, if the nodes get those instead of the host's."""
 
+    default_runs: ClassVar = DEFAULT_RUNS
+    has_checkpoints: ClassVar = False
+
     @property
     def run_seconds(self) -> float:
         """The limit on the real time of one run. It leaves room for nodes that compute all the time."""
@@ -243,6 +247,10 @@ class Setup:
     def list_further_fields(self, run: Run) -> dict[str, Any]:
         """Return what the saved plan of a run needs, beside the fields of this class."""
         return {}
+
+    def describe_options(self) -> dict[str, Any]:
+        """Return all that a checkpoint must have in common with the search that continues it."""
+        return {"workload": self.workload.source, "consistency": self.consistency, **self.settings.to_json()}
 
     def list_variants(self) -> list[Setup]:
         """Return the other setups that the saved plan of this one may stand for."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import closing
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -135,7 +136,7 @@ def _execute(
             runtime.look_for_direct_writes()
         if shared := world.find_shared_file(files):
             runtime.refusals.refuse(f"lets several nodes write {shared}, but each has a disk of its own")
-    return execution.build_run(files)
+    return replace(execution.build_run(files), programs=world.first_programs)
 
 
 def _set_up(

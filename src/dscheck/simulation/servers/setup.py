@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
@@ -112,6 +112,9 @@ class ServerSetup(Setup):
     model: str | None = None
     """The data type that the user has named, with an absolute path if it is in a file."""
 
+    default_runs: ClassVar = 20
+    has_checkpoints: ClassVar = True
+
     @classmethod
     def create(
         cls,
@@ -156,6 +159,10 @@ class ServerSetup(Setup):
         system = {**self.system.to_json(), "client_program": SETUP_CLIENT in run.logs}
         model = {"model": self.model} if self.model else {}
         return {"system": system, "load": dict(self.workload.options), **model}
+
+    def describe_options(self) -> dict[str, Any]:
+        own = {**self.system.to_json(), **self.workload.options, "model": self.model}
+        return super().describe_options() | own
 
     def list_variants(self) -> list[Setup]:
         """Return this setup with the class in the other place, if the saved run may have had it there."""

@@ -33,7 +33,6 @@ from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory,
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.settings import FAULT_KINDS, FAULTS
 
-DEFAULT_RUNS: Final = 20
 _MAX_SEGMENTS: Final = 1_000_000
 """The limit on the messages of a run. Each write to a socket counts as one."""
 _MAX_OUTPUT: Final = 2**30
@@ -70,6 +69,7 @@ def simulate_system(
     recovery_timeout: float = SimulationRequest.recovery_timeout,
     workers: int | None = None,
     into: str | os.PathLike[str] | None = None,
+    checkpoint: str | os.PathLike[str] | None = None,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
 ) -> Simulation:
@@ -91,7 +91,8 @@ def simulate_system(
         keys: the number of keys; fewer keys cause more contention.
         skew: the Zipf exponent for choosing a key; with 0, all keys are equally likely.
         longest: the most reads and writes in a transaction.
-        runs: the number of runs. Default: as many as fit into `time`, or else 20.
+        runs: the number of runs. Default: as many as fit into `time`, or else 20; up to 50 if an
+            application has many points in its first start.
         consistency: the level or levels to check, instead of the one that the system promises.
         model: the data type against which the calls are checked: a name, or `file.py:Class`.
         allow_vacuous: report "holds" even if nothing was tested.
@@ -101,13 +102,16 @@ def simulate_system(
         start_timeout: the simulated time for a server to start.
         recovery_timeout: the simulated time for the system to work again after the faults.
         into: a new folder, in which a run is saved.
+        checkpoint: a folder that keeps the results of the runs. If it has some, `runs` or `time` are spent on
+            further ones, and the result is that of all.
 
     Returns:
         The failing run with the lowest seed or, if none fails, a summary of what the runs covered.
 
     Raises:
         ValueError: an option is out of range.
-        DscheckError: the system does not start or cannot be simulated, or `into` exists.
+        DscheckError: the system does not start or cannot be simulated, `into` exists, or `checkpoint` is for
+            another system or other options.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     require_posix("simulation")
@@ -134,7 +138,6 @@ def simulate_system(
         if isinstance(faults, str)
         else [_translate_fault(name) for name in faults if name not in (*own, *aimed)],
         concurrency=clients,
-        runs=DEFAULT_RUNS if runs is None and time is None else runs,
         consistency=split_levels(consistency or ()),
         init_timeout=start_timeout,
     )
@@ -156,7 +159,9 @@ def simulate_system(
     if not isinstance(model, str | None):
         raise OptionError(f"model={model!r:.80}: a saved run must find it, so pass a name or `file.py:Class`")
     setup = ServerSetup.create(target, factory, settings, request.consistency, model and locate_source(model))
-    return search(request, setup, into, progress, raise_on_interrupt=raise_on_interrupt)
+    return search(
+        request, setup, into, progress, checkpoint=checkpoint, raise_on_interrupt=raise_on_interrupt
+    )
 
 
 def _locate(origin: str | type[_Class], base: type) -> str | type[_Class]:

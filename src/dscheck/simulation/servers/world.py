@@ -61,7 +61,7 @@ class ServerWorld(World):
         """The same as `nodes`, with the more precise type."""
         self._copied_files: dict[str, Entries] = {}
         """The system's files as each node got them."""
-        self._first_programs: dict[str, Program] = {}
+        self.first_programs: dict[str, Program] = {}
         """The program for which each node's machine was created."""
         self.running_step: Fault | None = None
         """The own step of the user's system that is in progress. Only such a step may stop servers."""
@@ -118,11 +118,11 @@ class ServerWorld(World):
         """Give each host without a server a machine, like that of the first node, for a step to start."""
         for host, name in self._names.items():
             if name not in self.servers:
-                self._create_node(host, next(iter(self._first_programs.values())))
+                self._create_node(host, next(iter(self.first_programs.values())))
 
     def list_hidden_files(self, name: str, program: Program) -> list[str]:
         """Return the paths that a program names, but that an existing node cannot see."""
-        return self.machine_host.list_hidden_files(program, self._first_programs[name])
+        return self.machine_host.list_hidden_files(program, self.first_programs[name])
 
     def _create_node(self, host: int, program: Program, *, has_project: bool = False) -> ServerNode:
         if self.settings.rules.has_project_environment:  # the files that later commands are likely to need
@@ -138,7 +138,7 @@ class ServerWorld(World):
             node_class(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
         )
         self.servers[name].assertions = self.assertions
-        self._first_programs[name], self._copied_files[name] = program, {}
+        self.first_programs[name], self._copied_files[name] = program, {}
         self.nodes.clear()  # keep them in the order of their names, whichever started first
         for other in self.settings.node_names:
             if other in self.servers:
