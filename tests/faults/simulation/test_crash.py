@@ -235,7 +235,7 @@ def test_each_drawn_power_loss_is_among_the_listed_ones(folder, script):
     program = CommandResolver(folder, ()).resolve_script(script)
     with closing(FolderHost(original, 10)) as host:
         for seed in range(12):
-            with host.start(program, original.entries) as machine:
+            with host.start(program, host.initial) as machine:
                 state = Run(host, machine).finish()
                 unsynced = Unsynced.parse(machine.describe_unsynced(), state.entries, [], is_final=True)
                 machine.lose_power(seed)

@@ -65,11 +65,15 @@ SCRIPTS = {
         python("os.rename('d', 'n'); os.mkdir('d'); os.rename('n/e', 'd/e')"),
         "test -e d/e/y",
     ),
+    "mapping": (
+        python("import mmap; m = mmap.mmap(os.open('a', 2), 0); m[0] = 110; m.flush(); m[1:3] = b'ew'"),
+        OLD_OR_NEW,
+    ),
     "mode": ("chmod 700 d; chmod 755 d", 'test "$(stat -c %a d)" != 700'),
 }
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("case", SCRIPTS)
 def test_an_overlay_gives_the_result_of_a_copy(folder, overlay, monkeypatch, case):
     before, results = list_tree(folder), []
@@ -173,6 +177,7 @@ def test_the_settings_in_the_home_can_be_replaced(folder, monkeypatch):
     assert list_tree(Path("home")) == {".toolrc": "old\n"}
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("place", ["", ".config", ".config/tool", "projects/one/data"])
 def test_a_folder_in_the_home_gets_the_writes_to_it(folder, place):
     shutil.copytree(folder, Path("home", place), dirs_exist_ok=True)
@@ -196,6 +201,7 @@ def test_the_name_of_the_folder_stays_a_program_or_a_word(folder):
     assert "if it means the folder, write ./sed" in result.account.warnings[0]
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("script", ["cd data; : > b", "cp a b; mv b data || :", "rm -f a.tmp data/d/x"])
 def test_the_name_of_the_folder_is_a_path_if_it_fails_as_a_word(folder, script):
     result = run(script, "ls data | grep -qx a", strict=True).check()
@@ -259,6 +265,7 @@ def test_junit_has_a_case_for_each_fault(folder):
     }
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("fault", ["kill", "power", "disk-full"])
 def test_a_checkpoint_continues_without_repeating_a_point(folder, monkeypatch, fault):
     whole, finished, original = run(SAFE, OLD_OR_NEW, fault), [], faults._finish
@@ -281,6 +288,7 @@ def test_a_checkpoint_hides_no_violation_and_no_doubt(folder):
         assert "files outside the folder are read-only" in result.sentence()
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("file", "part"), [("data/d/x", "the folder"), ("check.py", "check.py"), ("rules.py", "rules.py")]
 )

@@ -3,7 +3,7 @@
 import random
 import stat
 
-from dscheck.simulation.crash.contents import is_within
+from dscheck.simulation.crash.contents import Content, is_within
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.machines.server import Entry
 
@@ -19,7 +19,7 @@ def test_a_content_agrees_with_a_dict(tmp_path):
     for name in ("a/b/c", "a.txt", "ab"):
         (tmp_path / name).write_text("0")
         (tmp_path / name).chmod(0o644)
-    original, choices, digests = Folder.read(tmp_path).entries, random.Random(0), {}
+    original, choices, digests = Content(Folder.read(tmp_path)), random.Random(0), {}
     for _ in range(40):
         content, expected = original, dict(original)
         for _ in range(4):

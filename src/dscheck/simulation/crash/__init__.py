@@ -6,8 +6,8 @@ Both run on supervised machines, each of which has a copy of the folder at the p
     crash           the entry point
     request         its options
     commands        the command lines and their environment
-    contents        the content of a folder, as its differences from the user's
     folders         the user's folder
+    contents        the content of a folder, as its differences from the user's
     machine         a machine with such a folder
     runs            runs the command, and lists its operations and points
     baseline        tests the command and the check without a fault

@@ -15,6 +15,7 @@ from dscheck.common.option_names import format_option
 from dscheck.simulation.crash import evidence
 from dscheck.simulation.crash.checks import Checker
 from dscheck.simulation.crash.commands import CommandResolver
+from dscheck.simulation.crash.contents import Content
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.crash.machine import FolderHost
 from dscheck.simulation.crash.result import list_last_lines
@@ -96,9 +97,11 @@ def _read_command(host: FolderHost, command: Sequence[str]) -> tuple[FirstRun, A
         return _require(first), _account_for(literal)
     if isinstance(first, FirstRun) and first.has_effect and not first.changed_names & literal.kept_names:
         return first, Account(warnings=tuple(literal.describe_kept_names())) + _account_for(literal)
+    copied, watched_mappings = host.copied, host.watched_mappings
     second = _attempt(partial(_run_command, host, command, as_path))
     if isinstance(second, FirstRun):
         return second, _account_for(as_path)
+    host.copied, host.watched_mappings = copied, watched_mappings
     return _require(first), _account_for(literal)
 
 
@@ -161,7 +164,7 @@ def _run_command(host: FolderHost, command: Sequence[str], resolver: CommandReso
 def _run_once(host: FolderHost, program: Program) -> FirstRun:
     """On an overlay, the run is repeated until all that it changes was copied beforehand."""
     while True:
-        with host.start(program, host.original.entries) as machine:
+        with host.start(program, host.initial) as machine:
             run = Run(host, machine)
             final = run.finish()
             uncopied = machine.list_uncopied()
@@ -173,7 +176,7 @@ def _run_once(host: FolderHost, program: Program) -> FirstRun:
 
 
 def _test_check(host: FolderHost, check: str, resolver: CommandResolver, final: State) -> Checker:
-    checker, initial = Checker(host, resolver.resolve_script(check)), State(host.original.entries)
+    checker, initial = Checker(host, resolver.resolve_script(check)), State(host.initial)
     limits = f" (the check {evidence.HIDDEN_FROM_CHECK})"
     messages = (
         (final, f"after the command has run without any fault; correct the check, or the command{limits}"),
@@ -198,7 +201,7 @@ def _describe_end(exit_status: int | None) -> str:
 def _warn_of_weak_check(checker: Checker, folder: Folder, final: State) -> Account:
     """An empty folder is no damage if it was empty before. Its files are emptied instead."""
     if folder.names:
-        entries, damage = Folder(folder.path, {}).entries, "in an empty folder"
+        entries, damage = Content(Folder(folder.path, {})), "in an empty folder"
         is_damaged = len(final.entries) > 0
     else:
         files = {name: Entry(mode, b"") for name, (mode, _) in final.entries.items() if stat.S_ISREG(mode)}

@@ -3,23 +3,24 @@
 A command changes a few files of a folder that may have many. Each operation here costs only as much as the
 entries that differ, or that it names.
 
-    content = folder.entries.update({"a.tmp": Entry(mode, b"new")}).move("a.tmp", "a").remove("old")
+    content = Content(folder).update({"a.tmp": Entry(mode, b"new")}).move("a.tmp", "a").remove("old")
     content.changes    # {"a": Entry(mode, b"new"), "old": None, "old/1.txt": None}
 """
 
 from __future__ import annotations
 
 import os
+import shutil
+import stat
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 from hashlib import sha256
+from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.machines.server import Entry
-
-if TYPE_CHECKING:
-    from dscheck.simulation.crash.folders import Folder
 
 Changes = Mapping[str, Entry | None]
 """The new entry for each name, or None if it is removed."""
@@ -53,7 +54,7 @@ class Content(Mapping[str, Entry]):
         return len(self.original.names) + added - removed
 
     def __eq__(self, other: object) -> bool:
-        return self.changes == other.changes if isinstance(other, Content) else super().__eq__(other)
+        return isinstance(other, Content) and self.changes == other.changes
 
     def __hash__(self) -> int:
         return hash(self.digest)
@@ -87,6 +88,15 @@ class Content(Mapping[str, Entry]):
         moved = {new + name.removeprefix(old): self[name] for name in self.list_within(old)}
         return self.remove(old).remove(new).update(moved)
 
+    def write_to(self, path: Path) -> None:
+        """Create a real folder with this content. Its owner can write to all folders in it."""
+        path.mkdir()
+        for name in self:
+            if name not in self.changes and stat.S_ISREG(self.original.names[name].st_mode):
+                shutil.copy2(self.original.path / name, path / name)
+            else:
+                _write_entry(path / name, self[name])
+
     @cached_property
     def digest(self) -> bytes:
         """A value that is equal only for equal contents of one folder."""
@@ -105,3 +115,14 @@ def compute_digest(changes: Changes) -> bytes:
 def is_within(name: str, folder: str) -> bool:
     """Return whether a name is that of a folder, or of something in it."""
     return name == folder or name.startswith(f"{folder}/")
+
+
+def _write_entry(path: Path, entry: Entry) -> None:
+    if stat.S_ISLNK(entry.mode):
+        os.symlink(entry.content, path)
+    elif stat.S_ISDIR(entry.mode):
+        path.mkdir()
+        path.chmod(stat.S_IMODE(entry.mode) | stat.S_IRWXU)
+    else:
+        path.write_bytes(entry.content)
+        path.chmod(stat.S_IMODE(entry.mode))

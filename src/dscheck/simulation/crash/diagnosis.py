@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from dscheck.common.formatting import join_first
-from dscheck.simulation.crash.contents import is_within
+from dscheck.simulation.crash.contents import Content, is_within
 from dscheck.simulation.crash.faults import Trial
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.crash.power_losses import Damage, JournalEntry, Kind, PowerLoss
@@ -39,7 +39,7 @@ def describe_damage(trial: Trial, folder: Folder) -> list[str]:
         return undone + [f"`{name}` {damage.value}" for name, damage in loss.damaged.items()]
     texts = []
     for name in sorted(trial.state.entries.changes):
-        old, new = folder.entries.get(name), trial.state.entries.get(name)
+        old, new = Content(folder).get(name), trial.state.entries.get(name)
         if new is None:
             texts.append(f"`{name}` is gone")
         elif old is None and stat.S_ISDIR(new.mode):
@@ -106,7 +106,7 @@ def _advise_on_atomicity(trial: Trial, folder: Folder) -> str:
         return f"{steps} are not atomic together: set the mode before the file gets its name"
     if operation.call in (*RENAMES, *DELETIONS, *LINKS) or trial.operations[following].paths != (name,):
         return f"{steps} are not atomic together: make one rename the only visible step"
-    if name in folder.entries:
+    if name in folder.names:
         return f"`{name}` is changed in place, which is not atomic: {_REPLACE}"
     return f"`{name}` is visible before it is complete: {_REPLACE}"
 

@@ -167,7 +167,7 @@ class FaultTester:
 
     def _list_crashes(self, test: FaultTest, chosen: set[int]) -> Generator[_Job, None, None]:
         known = set(test.states)
-        with self.host.start(self.program, self.host.original.entries) as machine:
+        with self.host.start(self.program, self.host.initial) as machine:
             run = Run(self.host, machine)
             for index in filter(chosen.__contains__, run.advance()):
                 if not self._has_repeated(run, index):
@@ -220,7 +220,7 @@ class FaultTester:
 
     def _try_failed_sync(self, index: int) -> list[Trial]:
         """The check sees the folder when the command has ended, and again after a clean reboot."""
-        with self.host.start(self.program, self.host.original.entries) as machine:
+        with self.host.start(self.program, self.host.initial) as machine:
             run = Run(self.host, machine)
             machine.fail_sync(self.first_run.fallible_syncs[index])
             states = [run.finish(), run.read_state_after_reboot()]
@@ -236,7 +236,7 @@ class FaultTester:
 
     def _try_full_disk(self, index: int, *, has_last_block: bool) -> tuple[Trial, bool]:
         """Fill the disk before the operation of a point. Also return whether that has cut a write short."""
-        with self.host.start(self.program, self.host.original.entries) as machine:
+        with self.host.start(self.program, self.host.initial) as machine:
             run = Run(self.host, machine)
             if index == 0:
                 machine.fill_disk(has_last_block=has_last_block)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import stat
 from bisect import bisect_left
 from collections import defaultdict
@@ -18,7 +17,6 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.simulation.crash.contents import Content
 from dscheck.simulation.machines.server import Entry
 
 _ORDINARY_TYPES: Final = (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK)
@@ -50,10 +48,6 @@ class Folder:
             return cls(path, dict(_walk(str(path), "")))
         except OSError as error:
             raise DscheckError(f"cannot read {error.filename}: {error.strerror}") from error
-
-    @property
-    def entries(self) -> Content:
-        return Content(self)
 
     @cached_property
     def hard_links(self) -> dict[str, list[str]]:
@@ -125,15 +119,6 @@ class Folder:
         end = bisect_left(self._sorted_names, f"{name}0")  # "0" is the character after "/"
         return ([name] if name in self.names else []) + self._sorted_names[start:end]
 
-    def write_copy(self, path: Path, content: Content) -> None:
-        """Create a real folder with this content. Its owner can write to all folders in it."""
-        path.mkdir()
-        for name in content:
-            if name not in content.changes and stat.S_ISREG(self.names[name].st_mode):
-                shutil.copy2(self.path / name, path / name)
-            else:
-                _write_entry(path / name, content[name])
-
 
 def _summarize(status: os.stat_result) -> tuple[int, ...]:
     """A folder's time and size are left out, since they also change with a temporary file."""
@@ -149,14 +134,3 @@ def _walk(root: str, prefix: str) -> Iterator[tuple[str, os.stat_result]]:
     for name, status in statuses:
         if stat.S_ISDIR(status.st_mode):
             yield from _walk(root, f"{name}/")
-
-
-def _write_entry(path: Path, entry: Entry) -> None:
-    if stat.S_ISLNK(entry.mode):
-        os.symlink(entry.content, path)
-    elif stat.S_ISDIR(entry.mode):
-        path.mkdir()
-        path.chmod(stat.S_IMODE(entry.mode) | stat.S_IRWXU)
-    else:
-        path.write_bytes(entry.content)
-        path.chmod(stat.S_IMODE(entry.mode))

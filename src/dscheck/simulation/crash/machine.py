@@ -222,6 +222,7 @@ class FolderHost(ServerHost):
     def __init__(self, original: Folder, timeout: float, budget: Budget | None = None) -> None:
         super().__init__()
         self.original, self.timeout = original, timeout
+        self.initial = Content(original)
         self._budget = budget or Budget(Limits())
         self.is_cancelled = Event()
         """While it is set, each run ends after its present turn."""
@@ -264,7 +265,7 @@ class FolderHost(ServerHost):
         try:
             program = Program(("/bin/sh",), {"PWD": str(folder.path)})
             with closing(self.create_machine_for(program, FolderMachine)) as machine:
-                machine.load(folder.entries, frozenset())
+                machine.load(self.initial, frozenset())
         except SupervisorError:
             return "this system mounts no overlay over it, which needs Linux 6.6"
         return ""

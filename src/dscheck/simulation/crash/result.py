@@ -196,7 +196,7 @@ class CrashTest(Outcome):
         with create_folder(into or default, numbered=into is None) as path:
             try:
                 for test, trial in failures:
-                    self._folder.write_copy(path / test.fault, trial.state.entries)
+                    trial.state.entries.write_to(path / test.fault)
                     if trial.state.output:
                         (path / f"{test.fault}-output.txt").write_bytes(trial.state.output)
             except OSError as error:
