@@ -70,6 +70,10 @@ POWER_LOSSES = {
         "os.write(f, block('x')); ctypes.CDLL(None).sync_file_range(f, 0, 0, 0)",
         "ooo",
     ),
+    "sync_file_range beyond the end": (
+        "os.ftruncate(f, 4096); os.fsync(f); ctypes.CDLL(None).sync_file_range(f, 8192, 4096, 7)",
+        "o",
+    ),
     "a sync of another file flushes a direct write": (
         "m = mmap.mmap(-1, 4096); m[:] = block('y'); os.write(f, block('x'))\n"
         "os.pwrite(os.open('a', os.O_RDWR | os.O_DIRECT), m, 8192); os.fsync(os.open('done', 0))",

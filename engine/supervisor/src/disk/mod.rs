@@ -235,7 +235,8 @@ impl Disk {
     pub fn note_cached(&mut self, path: &Path, metadata: &Metadata, bytes: Range<u64>) -> io::Result<()> {
         let id = identify(metadata);
         let bytes = bytes.start..bytes.end.min(metadata.len());
-        if self.files.get(&id).is_some_and(|versions| versions.borrow().needs_no_metadata(&bytes)) {
+        let is_overwrite = |versions: &SharedVersions| versions.borrow().needs_no_metadata(&bytes);
+        if !bytes.is_empty() && self.files.get(&id).is_some_and(is_overwrite) {
             let snapshot = self.take_snapshot(path, Scope::Sync(bytes))?;
             self.cached.extend(snapshot.map(|snapshot| (id, snapshot)));
         }

@@ -48,6 +48,8 @@ def describe_damage(trial: Trial, folder: Folder) -> list[str]:
             texts.append(
                 f"`{name}` has the mode {stat.filemode(new.mode)}, and had {stat.filemode(old.mode)}"
             )
+        elif old and len(old.content) == len(new.content):
+            texts.append(f"`{name}` has other data of the same length")
         else:
             before = f"had {len(old.content):,}" if old else "is new"
             texts.append(f"`{name}` has {len(new.content):,} bytes, and {before}")

@@ -9,7 +9,7 @@ journal, with one variant of each file. They are tried with the simplest first:
     all            all, except that one file has lost its data, or has another variant
     all            none; or only that of one file
     each prefix    none; or all that fits the prefix
-    each prefix    all other combinations, if they are few
+    each prefix    all other combinations if they are few; otherwise each file's second variant, its third, ...
 """
 
 from __future__ import annotations
@@ -118,6 +118,10 @@ class _Prefix(NamedTuple):
     def choose_most(self) -> dict[int, _Variant]:
         return {file: variants[0] for file, variants in self.variants.items()}
 
+    def choose_rank(self, rank: int) -> dict[int, _Variant]:
+        """A file that has fewer variants gets its last."""
+        return {file: variants[min(rank, len(variants) - 1)] for file, variants in self.variants.items()}
+
     def choose_least(self) -> dict[int, _Variant]:
         return {file: variants[-1] for file, variants in self.variants.items()}
 
@@ -174,6 +178,10 @@ class Unsynced:
             for prefix in self._prefixes:
                 for variants in product(*prefix.variants.values()):
                     yield self._build(prefix, dict(zip(prefix.variants, variants, strict=True)))
+        else:
+            for prefix in shorter:
+                for rank in range(1, max(map(len, prefix.variants.values()), default=0) - 1):
+                    yield self._build(prefix, prefix.choose_rank(rank))
 
     def lose_all(self, undone: int) -> PowerLoss:
         """Return the outcome without any unsynced data, and without so many entries of the journal."""
