@@ -122,6 +122,7 @@ MEMORY: Final = Option(
     "Limits", "size", "Memory limit, such as 500M or 2G.", default_text="80% of available memory"
 )
 DISK: Final = Option("Limits", "folder", "Keep in DIR what does not fit in memory.")
+CHECKPOINT: Final = Option("Limits", "folder", "Save the search in DIR, for `dscheck resume DIR`.")
 WORKERS: Final = Option(
     "Limits",
     "integer",

@@ -30,6 +30,7 @@ from dscheck.common.shared_options import (
     ALL_STEPS,
     ALLOW_VACUOUS,
     AUDIT,
+    CHECKPOINT,
     CLUSTER,
     DEADLOCK,
     DEPTH,
@@ -223,10 +224,7 @@ class RunOptions:
     workers: Annotated[
         int | None, WORKERS.adapt("The result does not depend on it.", no_effect=(_SYMBOLIC,))
     ] = None
-    checkpoint: Annotated[
-        str | PathLike[str] | None,
-        Option("Long searches", "folder", "Save the search in DIR, for `dscheck resume DIR`."),
-    ] = None
+    checkpoint: Annotated[str | PathLike[str] | None, CHECKPOINT.adapt(section="Long searches")] = None
     checkpoint_interval: Annotated[
         float,
         Option(

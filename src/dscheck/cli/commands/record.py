@@ -33,9 +33,10 @@ from dscheck.common import shared_options
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.option_names import format_flag, use_formatter
-from dscheck.common.options import Option, OptionError, from_arguments
+from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.platforms import require_posix
 from dscheck.common.shared_options import (
+    CHECKPOINT,
     CONSISTENCY,
     DATA_TYPE,
     DURATION,
@@ -265,10 +266,7 @@ _OPTIONS: Final = (
     ),
     derive_option("shrink", SHRINK.adapt(section="Simulated time", default_text="200")),
     derive_option("workers", WORKERS.adapt(section="Simulated time", maximum=None)),
-    derive_option(
-        "checkpoint",
-        Option("Simulated time", "folder", "Save the results of the runs in DIR, for `dscheck resume DIR`."),
-    ),
+    derive_option("checkpoint", CHECKPOINT.adapt(section="Simulated time")),
     option("Checks", "--verify", is_flag=True, help="Also check the history and write an HTML report."),
     derive_option(
         "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")

@@ -9,7 +9,7 @@ from typing import Annotated, Final
 
 from dscheck.common.account import check_strictness
 from dscheck.common.options import Option, OptionError, require_positive
-from dscheck.common.shared_options import ALLOW_VACUOUS, FAULT, STRICT, TIME, WORKERS
+from dscheck.common.shared_options import ALLOW_VACUOUS, CHECKPOINT, FAULT, STRICT, TIME, WORKERS
 from dscheck.common.spelling import suggest
 
 KILL: Final = "kill"
@@ -25,7 +25,6 @@ _POINTS: Final = Option(
     "Limits", "integer", "Most points for each fault. If the command has more, a pass is undecided."
 )
 _TIMEOUT: Final = Option("Limits", "duration", "Simulated time for one run of the command, or of the check.")
-_CHECKPOINT: Final = Option("Limits", "folder", "Save the points that pass in DIR, for `dscheck resume DIR`.")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,7 +38,7 @@ class CrashRequest:
     run_timeout: Annotated[float, _TIMEOUT] = 300
     seconds: Annotated[float | None, TIME] = None
     workers: Annotated[int | None, WORKERS] = None
-    checkpoint: Annotated[str | PathLike[str] | None, _CHECKPOINT] = None
+    checkpoint: Annotated[str | PathLike[str] | None, CHECKPOINT] = None
 
     def __post_init__(self) -> None:
         require_positive(self, "points", "run_timeout", "seconds", "workers")
