@@ -130,7 +130,7 @@ def test_the_listed_states_are_those_that_a_check_sees(tmp_path):
         run_crash(program, write_check(program, tmp_path)).check()
     listed = [(count, one) for count, states in list_tried_states(program).items() for one in states]
     assert all(state in seen for state in listed)
-    assert all((count, snapshot) in listed for count, snapshot in seen if snapshot)
+    assert all((count, snapshot) in listed for count, snapshot in seen)
 
 
 SQLITE = """

@@ -59,14 +59,13 @@ def run_crash(steps, check):
 def list_tried_states(steps):
     """Return the snapshots that dscheck would give to a check, for each number of steps that have ended.
 
-    Starting a check for each would take ten times as long. The empty folder is left out, because dscheck
-    tries it only to see whether the check notices anything.
+    Starting a check for each would take ten times as long.
     """
     tried = defaultdict(list)
 
     def record(_checker, state):
         snapshot = {path: describe(entry.mode, entry.content) for path, entry in state.entries.items()}
-        if snapshot and snapshot not in tried[len(state.output)]:
+        if snapshot not in tried[len(state.output)]:
             tried[len(state.output)].append(snapshot)
         return Answer(0, "", Caveats())
 
