@@ -3,6 +3,7 @@
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import Enum
+from itertools import takewhile
 from typing import NamedTuple
 
 from faults.simulation.file_systems.images import FILE_SYSTEMS, mount_image
@@ -11,6 +12,8 @@ from faults.simulation.file_systems.programs import Step, drop_background, prepa
 from faults.simulation.file_systems.snapshots import MISSING, list_mismatches
 
 _FILE = "file "
+_NO_OPERATIONS = ("sync_file_range", "store")
+"""dscheck does not stop at these steps."""
 
 
 class Match(Enum):
@@ -56,7 +59,7 @@ def compare(programs, file_systems=FILE_SYSTEMS):
     for program, states in real_states.items():
         tried = list_tried_states(program)
         for state in states:
-            _compare_real_state(comparison, state, tried[len(drop_background(state.steps))])
+            _compare_real_state(comparison, state, tried[_find_point(program, state.steps)])
         for count, patterns in enumerate(list_patterns(program)):
             comparison.tried_count += len(tried[count])
             steps = tuple(drop_background(program)[: count + 1])
@@ -70,6 +73,13 @@ def _list_runs(program):
     starts = [index for index, step in enumerate(program) if not step.is_background]
     runs = [program[:end] for end in [*starts[1:], len(program)]]
     return dict.fromkeys([*runs, *(tuple(drop_background(run)) for run in runs)])
+
+
+def _find_point(program, steps):
+    """Of consecutive outputs, dscheck tries only the last, which has promised most."""
+    count = len(drop_background(steps))
+    later = drop_background(program)[count:]
+    return count + len(list(takewhile(lambda step: step.call in _NO_OPERATIONS, later)))
 
 
 def list_patterns(program):

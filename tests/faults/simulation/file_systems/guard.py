@@ -1,7 +1,8 @@
 """Checks that a descriptor belongs to the file system in a given image, before that is shut down.
 
 A shutdown of any other file system would lose the host's data. That could happen if a mount has failed,
-because the mount point is then an ordinary folder. This module only reads, so its tests are harmless.
+because the mount point is then an ordinary folder. `shut_down_image` has a similar check, but the host's
+safety must not depend on code under test. This module only reads, so its tests are harmless.
 """
 
 import os

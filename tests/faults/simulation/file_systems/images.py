@@ -1,23 +1,19 @@
 """Real file systems in image files, which can lose power."""
 
-import fcntl
 import os
 import shutil
-import struct
 import subprocess
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.disks import private_disk
+from dscheck.recording.disks import private_disk, shut_down_image
 from faults.simulation.file_systems.guard import require_own_image
 
 FILE_SYSTEMS = ("ext4", "xfs")
 _IMAGE_BYTES = {"ext4": 32 << 20, "xfs": 300 << 20}  # mkfs.xfs accepts no less
 _MKFS_OPTIONS = {"ext4": ["-T", "default", "-b", "4096", "-m", "0"], "xfs": ["-b", "size=4096"]}
-_FS_IOC_SHUTDOWN = 0x8004587D
-_NOLOGFLUSH = 2
 
 
 class UnavailableError(Exception):
@@ -51,7 +47,7 @@ class Image:
         descriptor = os.open(self.root, os.O_RDONLY | os.O_DIRECTORY)
         try:
             require_own_image(descriptor, self.status)
-            fcntl.ioctl(descriptor, _FS_IOC_SHUTDOWN, struct.pack("I", _NOLOGFLUSH))
+            shut_down_image(self._path, Path(f"/proc/self/fd/{descriptor}"))  # the folder that was checked
         finally:
             os.close(descriptor)
         self.unmount()
