@@ -46,9 +46,11 @@ def _sync(call, path):
 
 
 def _store(path, start, letters, *, is_synced):
+    """Change only the first byte of each sector, because each store is a point."""
     first, end = start * SECTOR, (start + len(letters)) * SECTOR
     with _open(path) as file, mmap.mmap(file.fileno(), 0) as mapping:
-        mapping[first:end] = _fill(letters)
+        for index, letter in enumerate(letters):
+            mapping[first + index * SECTOR] = ord(letter)
         if is_synced:
             page = first - first % mmap.PAGESIZE
             mapping.flush(page, end - page)

@@ -3,7 +3,6 @@
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import Enum
-from itertools import takewhile
 from typing import NamedTuple
 
 from faults.simulation.file_systems.images import FILE_SYSTEMS, mount_image
@@ -13,7 +12,7 @@ from faults.simulation.file_systems.snapshots import MISSING, list_mismatches
 
 _FILE = "file "
 _NO_OPERATIONS = ("sync_file_range", "store")
-"""dscheck does not stop at these steps."""
+"""dscheck need not stop at these steps. It stops at a store only if the file outlasts the program."""
 
 
 class Match(Enum):
@@ -59,7 +58,7 @@ def compare(programs, file_systems=FILE_SYSTEMS):
     for program, states in real_states.items():
         tried = list_tried_states(program)
         for state in states:
-            _compare_real_state(comparison, state, tried[_find_point(program, state.steps)])
+            _compare_real_state(comparison, state, _find_states(program, state.steps, tried))
         for count, patterns in enumerate(list_patterns(program)):
             comparison.tried_count += len(tried[count])
             steps = tuple(drop_background(program)[: count + 1])
@@ -75,11 +74,14 @@ def _list_runs(program):
     return dict.fromkeys([*runs, *(tuple(drop_background(run)) for run in runs)])
 
 
-def _find_point(program, steps):
+def _find_states(program, steps, tried):
     """Of consecutive outputs, dscheck tries only the last, which has promised most."""
     count = len(drop_background(steps))
-    later = drop_background(program)[count:]
-    return count + len(list(takewhile(lambda step: step.call in _NO_OPERATIONS, later)))
+    for step in drop_background(program)[count:]:
+        if tried[count] or step.call not in _NO_OPERATIONS:
+            break
+        count += 1
+    return tried[count]
 
 
 def list_patterns(program):

@@ -1,5 +1,6 @@
 """The states that real file systems leave after a power loss, and those that `dscheck crash` tries."""
 
+import shlex
 import shutil
 import sys
 from collections import defaultdict
@@ -8,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
-from dscheck import crash
+from dscheck import DscheckError, crash
 from dscheck.simulation.crash.checks import Answer, Checker
 from dscheck.simulation.machines.machine import Caveats
 from faults.simulation.file_systems import calls
@@ -53,7 +54,11 @@ def run_crash(steps, check):
     command = [*PYTHON, calls.__file__, *map(str, drop_background(steps))]
     with TemporaryDirectory() as temporary:
         folder = prepare_folder(Path(temporary, "data"))
-        return crash(command, folder=folder, check=check, faults=["power"], workers=1)
+        try:
+            return crash(command, folder=folder, check=check, faults=["power"], workers=1)
+        except DscheckError as error:
+            error.add_note(shlex.join(command))
+            raise
 
 
 def list_tried_states(steps):

@@ -1,6 +1,7 @@
 """A snapshot describes each path of a folder, as in {"d": "folder", "d/a": "file xx00", "l": "link a"}.
 
-A file has one letter for each sector: "0" for zeros, and "?" if the sector is short or has different bytes.
+A file has the first byte of each sector, with "0" for a zero. A sector that is short, or whose other bytes
+differ from each other, is "?". No program writes such a sector.
 
 As a script, this is a check for `dscheck crash`. It prints the snapshot, and fails if a path does not match
 its pattern. The argument is a JSON file, with the patterns for each number of steps that have ended.
@@ -26,7 +27,7 @@ def describe(mode, content):
 
 
 def _describe_sector(data):
-    if data != data[:1] * SECTOR:
+    if data[1:] != data[-1:] * (SECTOR - 1) or len(data) < SECTOR:
         return "?"
     return chr(data[0]) if data[0] else "0"
 
