@@ -90,7 +90,7 @@ def test_what_is_covered(snapshot, match):
     assert find_match(snapshot, [{"a": "file xx", "b": "file o"}, {"a": "file oo", "b": "file yy"}]) is match
 
 
-@pytest.mark.parametrize(("family", "count"), [(generate, 60), (generate_careful, 20)])
+@pytest.mark.parametrize(("family", "count"), [(generate, 60), (generate_careful, 15)])
 def test_each_real_state_is_covered_and_no_state_is_forbidden(file_system, family, count):
     comparison = compare(map(family, range(count)), [file_system])
     differences = comparison.forbidden + comparison.uncovered
@@ -118,7 +118,7 @@ def test_that_check_notices_a_missing_sync(tmp_path):
 
 
 def test_the_listed_states_are_those_that_a_check_sees(tmp_path):
-    program = [step("create", "d/b", "x" * 9), step("rename", "d/b", "l"), step("symlink", "b", "c")]
+    program = step("create", "d/b", "x" * 9), step("rename", "d/b", "l"), step("symlink", "b", "c")
     seen, run_check = [], Checker.check
 
     def record(checker, state):

@@ -5,6 +5,7 @@ import shutil
 import sys
 from collections import defaultdict
 from contextlib import chdir, contextmanager
+from functools import lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
@@ -61,6 +62,7 @@ def run_crash(steps, check):
             raise
 
 
+@lru_cache(maxsize=100)  # for the second file system
 def list_tried_states(steps):
     """Return the snapshots that dscheck would give to a check, for each number of steps that have ended.
 
