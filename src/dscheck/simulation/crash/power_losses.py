@@ -9,7 +9,7 @@ journal, with one variant of each file. They are tried with the simplest first:
     all            all, except that one file has lost its data, or has another variant
     all            none; or only that of one file
     each prefix    none; or all that fits the prefix
-    each prefix    all other combinations if they are few; otherwise each file's second variant, its third, ...
+    each prefix    all other combinations if they are few; else each file's second variant, third, ...
 """
 
 from __future__ import annotations
