@@ -170,6 +170,17 @@ def test_the_cause_is_found_among_many_unsynced_changes(folder):
 
 
 @slow
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize(("sync", "verdict"), [("pass", Verdict.VIOLATED), ("os.fsync(f)", Verdict.HOLDS)])
+def test_truncated_data_can_come_back_when_the_file_grows(folder, sync, verdict):
+    code = (
+        f"import os; f = os.open('a', os.O_RDWR | os.O_SYNC); os.ftruncate(f, 1); {sync}\n"
+        "os.pwrite(f, b'x', 5000)"
+    )
+    assert run_python(code, "! { grep -qa old a && grep -qa x a; }", "power").verdict is verdict
+
+
+@slow
 def test_reserved_blocks_need_no_space(folder):
     run("fallocate -l 4 b; echo new 1<> b || true; mv b a", OLD_OR_NEW, "disk-full").check()
 

@@ -177,6 +177,18 @@ impl Content {
         content
     }
 
+    /// Returns this content with the bytes of `old` from `offset` to the end of that block, as far as both go.
+    pub fn restore_rest_of_block(&self, old: &Content, offset: u64) -> Content {
+        let (index, start) = (offset / BLOCK, (offset % BLOCK) as usize);
+        let mut content = self.clone();
+        if let (Some(block), Some(old_block)) = (content.blocks.get_mut(&index), old.block(index)) {
+            let mut data = block.to_vec();
+            data.iter_mut().zip(old_block.iter()).skip(start).for_each(|(byte, old_byte)| *byte = *old_byte);
+            *block = data.into();
+        }
+        content
+    }
+
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![0; self.length as usize];
         for (index, data) in &self.blocks {

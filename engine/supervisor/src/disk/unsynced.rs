@@ -158,6 +158,14 @@ impl Disk {
             let is_in_epoch = |one: &&Observation| (epoch.sequence..end).contains(&one.sequence);
             let observations: Vec<_> = versions.observations.iter().filter(is_in_epoch).collect();
             self.add_variants(&mut variants, epoch, &observations);
+            if let Some(restored) = versions.restore_cut_block() {
+                // The durable content may be the present one, which must come first.
+                if observations.is_empty() {
+                    variants.add("LOST", &epoch.prefixes, &epoch.durable);
+                }
+                variants.add("UNCLEARED", &epoch.prefixes, &restored);
+            }
+            variants.add("LOST", &epoch.prefixes, &epoch.durable);
             end = epoch.sequence;
         }
         let is_sampled = variants.is_sampled || versions.has_forgotten_observation();
@@ -221,7 +229,6 @@ impl Disk {
             // A truncation clears the rest of its last block in place, which needs no entry of the journal.
             variants.add("CLEARED", &epoch.prefixes, &durable.clear_rest_of_block(length));
         }
-        variants.add("LOST", &epoch.prefixes, durable);
     }
 }
 

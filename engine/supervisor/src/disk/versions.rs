@@ -44,6 +44,13 @@ pub struct Observation {
     pub growth_sequence: u64,
 }
 
+/// A truncation within a block. XFS clears the rest of that block only in the page cache, so the old bytes can
+/// come back if the file grows again.
+struct CutBlock {
+    offset: u64,
+    old: Rc<Content>,
+}
+
 /// A file has several owners. The disk's journal of changes to folders, and any unfinished sync, refer to it
 /// even after it has lost its name.
 pub type SharedVersions = Rc<RefCell<Versions>>;
@@ -66,6 +73,8 @@ pub struct Versions {
     growth_sequence: u64,
     /// The sequence number of the snapshot of its last `Change::Resize`.
     pub resize_sequence: u64,
+    /// Its last change of length, if that has cut a block which no sync has written since.
+    cut_block: Option<CutBlock>,
     /// When a write last changed its modification time for certain.
     stamp_time: Option<Time>,
     /// The latest versions that a crash test has seen since the durable one, the oldest first.
@@ -121,7 +130,27 @@ impl Versions {
 
     /// Returns whether every power loss leaves the content that was last observed.
     pub fn is_durable(&self) -> bool {
-        !self.has_pending_resize() && self.observations.is_empty()
+        !self.has_pending_resize() && self.observations.is_empty() && self.restore_cut_block().is_none()
+    }
+
+    /// Returns the durable content with the old bytes of a cut block, if that is a different content.
+    pub fn restore_cut_block(&self) -> Option<Content> {
+        let CutBlock { offset, old } = self.cut_block.as_ref().filter(|_| !self.has_pending_resize())?;
+        Some(self.durable.restore_rest_of_block(old, *offset)).filter(|content| *content != *self.durable)
+    }
+
+    /// Call it once a snapshot has been read, and before it is submitted.
+    fn update_cut_block(&mut self, scope: &Scope) {
+        let offset = self.latest.length;
+        match scope {
+            Scope::Length if offset < self.submitted.length && offset % BLOCK != 0 => {
+                self.cut_block = Some(CutBlock { offset, old: self.submitted.clone() });
+            }
+            Scope::Sync(bytes) => {
+                _ = self.cut_block.take_if(|cut| to_blocks(bytes).contains(&(cut.offset / BLOCK)))
+            }
+            _ => self.cut_block = None,
+        }
     }
 
     /// Returns whether the disk can take these bytes without a change of the file's metadata.
@@ -288,12 +317,13 @@ impl Snapshot {
     pub fn take(shared: &SharedVersions, file: &File, scope: Scope, sequence: u64) -> io::Result<Snapshot> {
         let mut versions = shared.borrow_mut();
         versions.date_stores(sequence);
-        let (content, is_whole_file) = match scope {
-            Scope::Sync(bytes) => (versions.write_back(file, &bytes)?, bytes == ALL_BYTES),
+        let (content, is_whole_file) = match &scope {
+            Scope::Sync(bytes) => (versions.write_back(file, bytes)?, *bytes == ALL_BYTES),
             Scope::Length => (versions.record_length(file)?, false),
             Scope::LengthAndAppends => (versions.record_length_and_appends(file)?, false),
             Scope::Layout => (versions.read_without_failed(file)?, true),
         };
+        versions.update_cut_block(&scope);
         let growth_sequence =
             if content.has_layout_of(&versions.submitted) { 0 } else { versions.growth_sequence };
         versions.submitted = content.clone();

@@ -47,6 +47,7 @@ class Damage(Enum):
     ZEROED = "kept its new length, but has zeros for the unsynced data"
     REORDERED = "kept its unsynced changes, except those of one block"
     CLEARED = "kept its old length, but has zeros where it was truncated"
+    UNCLEARED = "has old data where it was truncated and then extended"
 
 
 class Kind(Enum):
