@@ -201,6 +201,7 @@ def test_a_direct_write_needs_a_sync(folder, sync, verdict):
 def test_a_pass_says_whether_outcomes_were_sampled(folder, count, is_sampled):
     result = run(f"for n in $(seq {count}); do echo $n > b$n; done", OLD_OR_NEW, "power").check()
     assert ("only a sample was tried" in str(result)) == is_sampled
+    assert result.sentence().endswith("in a sample of the outcomes") == is_sampled
 
 
 @slow

@@ -290,13 +290,21 @@ def test_a_checkpoint_hides_no_violation_and_no_doubt(folder):
 
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
-    ("file", "part"), [("data/d/x", "the folder"), ("check.py", "check.py"), ("rules.py", "rules.py")]
+    ("file", "part"),
+    [
+        ("data/d/x", "the folder"),
+        ("check.py", "check.py"),
+        ("app/rules.py", "rules.py"),
+        ("app/repair.py", "repair.py"),
+    ],
 )
 def test_a_checkpoint_of_another_subject_is_refused(folder, file, part):
-    Path("check.py").write_text("import rules\n")
-    Path("rules.py").write_text("open('a')\n")
+    Path("app").mkdir()
+    Path("check.py").write_text("import os, app.rules\nif os.path.exists('b'): import app.repair\n")
+    Path("app/rules.py").write_text("open('a')\n")
+    Path("app/repair.py").write_text("open('b')\n")
     check = f"{sys.executable} -S check.py"
-    run(SAFE, check, checkpoint="saved", points=1)
+    run(SAFE, check, checkpoint="saved")
     with open(file, "a") as changed:
         changed.write("\n")
     with pytest.raises(DscheckError, match=f"{part} has changed since the checkpoint saved"):

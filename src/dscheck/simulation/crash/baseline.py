@@ -53,8 +53,6 @@ class FirstRun:
     run: Run
     final: State
     account: Account
-    host_files: set[str]
-    """The files outside the folder that it has read."""
     mapped_files: frozenset[str]
     """The files that it has mapped for writing, and left in the folder."""
 
@@ -171,7 +169,7 @@ def _run_once(host: FolderHost, program: Program) -> FirstRun:
             if not uncopied:
                 account = evidence.account_for_run(run, final, host.watched_mappings)
                 mapped = evidence.list_lasting_mappings(run, final)
-                return FirstRun(program, run, final, account, machine.list_host_files(), mapped)
+                return FirstRun(program, run, final, account, mapped)
         host.copied |= uncopied
 
 

@@ -1,14 +1,15 @@
 """Saves the points that have passed, so that a later call tries only the others.
 
 A point is an index into the run without a fault, which each call makes anew. So the saved points count only
-while that run and the check are the same. `describe_subject` lists what decides that.
+while that run and the check are the same. `describe_subject` and the digests of the programs' files decide
+that.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence, Set
-from contextlib import contextmanager, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import asdict
 from hashlib import sha256
 from pathlib import Path
@@ -26,12 +27,11 @@ from dscheck.common.stored import CRASH_CHECKPOINT
 from dscheck.common.version import version
 from dscheck.simulation.crash.baseline import Baseline
 from dscheck.simulation.crash.faults import FaultTest
-from dscheck.simulation.machines.fixed_files import TABLES
+from dscheck.simulation.crash.machine import FolderHost
 from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.search.host_files import find_changed_file, hash_files, list_sources
 
 _INTERVAL_SECONDS: Final = 10
-_SYSTEM_INDEXES: Final = {"/etc/ld.so.cache", *TABLES}
-"""These change when any package is installed."""
 _CAVEATS: Final = ("system_calls", "syncs", "outside_files", "denials", "withheld")
 """The sets of `Caveats` that the account of a crash test uses."""
 _FAULT_SHAPE: Final = {
@@ -42,14 +42,17 @@ _FAULT_SHAPE: Final = {
     "has_diverged": bool,
     "caveats": {**{name: [str] for name in _CAVEATS}, "spared_files": {"*": str}},
 }
-_SHAPE: Final = {"subject": {"*": str}, "faults": {"*": _FAULT_SHAPE}}
+_SHAPE: Final = {"subject": {"*": str}, "files": {"*": str}, "faults": {"*": _FAULT_SHAPE}}
 
 
 class Checkpoint:
     """`subject` is the result of `describe_subject`."""
 
-    def __init__(self, folder: Path, subject: Mapping[str, str]) -> None:
+    def __init__(self, folder: Path, subject: Mapping[str, str], host: FolderHost) -> None:
         self._folder, self._file, self._subject = folder, folder / "search.json", subject
+        self._host = host
+        self._files: dict[str, str] = {}
+        """The digests of the host's files that any run has read, in this call or an earlier one."""
         self._faults: dict[str, Any] = {}
         self._saved_at = monotonic()
 
@@ -74,12 +77,12 @@ class Checkpoint:
         stored = read_checkpoint_file(self._file, CRASH_CHECKPOINT, _SHAPE)
         if stored is None:
             return
-        for part, digest in self._subject.items():
-            if stored["subject"].get(part) != digest:
-                raise OutdatedCheckpointError(
-                    f"{part} has changed since the checkpoint {self._folder} was saved; start a new test"
-                )
-        self._faults = stored["faults"]
+        parts = (part for part, digest in self._subject.items() if stored["subject"].get(part) != digest)
+        if changed := find_changed_file(stored["files"]) or next(parts, None):
+            raise OutdatedCheckpointError(
+                f"{changed} has changed since the checkpoint {self._folder} was saved; start a new test"
+            )
+        self._files, self._faults = stored["files"], stored["faults"]
         for test in tests:
             if test.fault in self._faults:
                 _restore(test, self._faults[test.fault])
@@ -87,7 +90,14 @@ class Checkpoint:
     def _save(self, tests: Sequence[FaultTest]) -> None:
         """A fault with a failure keeps its earlier points, so that the next call finds that failure again."""
         self._faults |= {test.fault: _to_json(test) for test in tests if not test.failure}
-        data = {"schema": CRASH_CHECKPOINT.schema, "subject": self._subject, "faults": self._faults}
+        new = (path for path in list_sources(self._host.list_read_files()) if path not in self._files)
+        self._files |= hash_files(new, self._host.start_time)
+        data = {
+            "schema": CRASH_CHECKPOINT.schema,
+            "subject": self._subject,
+            "files": self._files,
+            "faults": self._faults,
+        }
         with wrap_write_errors(self._folder), atomic_write(self._file) as temporary:
             temporary.write_text(json.dumps(data), "utf-8")
         self._saved_at = monotonic()
@@ -121,19 +131,6 @@ def describe_subject(baseline: Baseline, check: str) -> dict[str, str]:
         "the command": first.program.command,
         "the check": check,
         "the folder": first.final.entries.original.compute_fingerprint(),
-        **_describe_files(first.host_files | checker.host_files),
         "what the command does": (first.run.operations, first.run.points, checker.identify(first.final)),
     }
     return {name: sha256(ascii(part).encode()).hexdigest() for name, part in parts.items()}
-
-
-def _describe_files(files: Set[str]) -> dict[str, tuple[int, int]]:
-    """A script's imports are not among the files, since it gets their bytecode from the supervisor."""
-    paths = set(map(Path, files - _SYSTEM_INDEXES))
-    paths.update(*[path.parent.glob("*.py") for path in paths if path.suffix == ".py"])
-    statuses = {}
-    for path in sorted(paths):
-        with suppress(OSError):
-            status = path.stat()
-            statuses[str(path)] = status.st_size, status.st_mtime_ns
-    return statuses

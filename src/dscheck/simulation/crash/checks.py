@@ -49,8 +49,6 @@ class Checker:
         """The files outside the folder that the check cannot write, and passes without."""
         self.copied: frozenset[str] = frozenset()
         """The entries that the check changes without a fault; see `FolderHost.copied`."""
-        self.host_files: set[str] = set()
-        """The files outside the folder that it has read."""
 
     def identify(self, state: State) -> str:
         """Return a small value that is equal only for equal states."""
@@ -88,7 +86,6 @@ class Checker:
                 output += b"".join(chunk.data for chunk in turn.log)
                 del output[:-_MAX_VARIABLE_BYTES]
                 status = turn.exit_status
-            self.host_files.update(machine.list_host_files())
             machine.caveats.outside_files -= self.needless_files
             return Answer(
                 status, output.decode(errors="replace"), machine.caveats, copied | machine.list_uncopied()

@@ -128,9 +128,8 @@ class _Session:
         faults = self.request.list_faults()
         self.tests = [FaultTest(fault, len(tester.list_candidates(fault))) for fault in faults]
         if self.request.checkpoint is not None:
-            self.checkpoint = Checkpoint(
-                Path(self.request.checkpoint), describe_subject(baseline, self.check)
-            )
+            subject = describe_subject(baseline, self.check)
+            self.checkpoint = Checkpoint(Path(self.request.checkpoint), subject, self.host)
         with self.checkpoint.keep(self.tests) if self.checkpoint else nullcontext():
             for test in self.tests:
                 tester.test(test)

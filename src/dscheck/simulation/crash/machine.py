@@ -19,6 +19,7 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from threading import Event, Lock
+from time import time_ns
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
@@ -230,6 +231,8 @@ class FolderHost(ServerHost):
         """The entries that the command changes. On an overlay, they are copied before each of its runs."""
         self.watched_mappings: frozenset[str] = frozenset()
         """The files whose stores through a shared mapping are operations of the command."""
+        self.start_time = time_ns()
+        self._read_files: set[str] = set()
         self._lock = Lock()
         try:
             if Path(self.working_folder).is_relative_to(original.path):
@@ -306,6 +309,14 @@ class FolderHost(ServerHost):
                 machine.watch_stores(self.watched_mappings)
             machine.start(seed)
             yield machine
+            read = machine.list_host_files()
+            with self._lock:
+                self._read_files |= read
+
+    def list_read_files(self) -> list[str]:
+        """Return the files outside the machines' own folders that the finished runs have read."""
+        with self._lock:
+            return list(self._read_files)
 
     def take_turns(self, machine: FolderMachine, *, stop_at_output: bool) -> Iterator[Turn]:
         """Run a program until it exits. If it hangs instead, the last turn has no exit status.

@@ -101,7 +101,10 @@ class CrashTest(Outcome):
         if self.verdict is not Verdict.HOLDS:
             return f"{name} is undecided: {self.stop or self.account.obstacle or 'some points were left out'}"
         faults = join_with_or(_NOUNS[test.fault] for test in self._tests)
-        return self.account.qualify(f"{name} keeps its files intact after {faults} at any point")
+        sentence = f"{name} keeps its files intact after {faults} at any point"
+        if any(test.sampled_points for test in self._tests):
+            sentence += ", in a sample of the outcomes"
+        return self.account.qualify(sentence)
 
     def _list_undecided_parts(self) -> Iterator[Notice]:
         for test, trial in self._list_failures():

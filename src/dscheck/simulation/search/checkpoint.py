@@ -50,7 +50,7 @@ from dscheck.simulation.points.survey import Point
 from dscheck.simulation.rules import Action, FaultRule, OpenPlan
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.features import Occurrence
-from dscheck.simulation.search.host_files import list_sources
+from dscheck.simulation.search.host_files import find_changed_file, hash_files, list_sources
 from dscheck.simulation.search.seeds import Summaries
 from dscheck.simulation.search.series import Parent, Seeds
 from dscheck.simulation.search.statistics import Statistics
@@ -76,10 +76,6 @@ _SUMMARY_CLASSES: Final = (
     *(Parent, Settings, OpenPlan, FaultRule, Action, CallStep, FaultStep, Occurrence),
 )
 _CHECKSUM_BYTES: Final = 32
-_UNREADABLE: Final = "unreadable"
-_EDITED: Final = "edited during the search"
-"""It stands for the digest of a file that a run may have read in an earlier version."""
-_VOLATILE_FOLDERS: Final = ("/proc/", "/sys/", "/dev/")
 
 
 @contextmanager
@@ -116,9 +112,8 @@ class Checkpoint:
         if name := _find_difference(self._manifest["options"], options):
             before, now = self._manifest["options"].get(name), options.get(name)
             raise self._refuse(f"it has {name} {before!r:.200}, and not {now!r:.200}")
-        for path, digest in self._manifest["files"].items():
-            if _hash_file(path) != digest:
-                raise self._refuse(f"{path} has changed")
+        if path := find_changed_file(self._manifest["files"]):
+            raise self._refuse(f"{path} has changed")
         self.summaries = dict(self._read_summaries())
         """Those of earlier searches, by their seeds."""
 
@@ -130,7 +125,7 @@ class Checkpoint:
     def verify(self, survey: Run | None) -> None:
         """Compare this search's survey, if it has one, with the stored one. A new checkpoint stores it."""
         description = _describe_survey(survey) if survey else {}
-        read = _list_files(file.path for file in survey.host_files) if survey else []
+        read = list_sources(file.path for file in survey.host_files) if survey else []
         if self._is_new:
             self._manifest["survey"] = description
         elif name := _find_difference(self._manifest["survey"], description):
@@ -156,17 +151,14 @@ class Checkpoint:
         """Store the digests of these files, and of the modules of this process, such as the workload's."""
         files = self._manifest["files"]
         new = [path for path in dict.fromkeys([*paths, *_list_modules()]) if path not in files]
-        for path in new:
-            digest = _hash_file(path)
-            is_edited = digest != _UNREADABLE and os.stat(path).st_ctime_ns > self._start_time
-            files[path] = _EDITED if is_edited else digest
+        files |= hash_files(new, self._start_time)
         if new:
             with wrap_write_errors(self.folder), atomic_write(self._file) as temporary:
                 temporary.write_text(json.dumps(self._manifest, indent=1), "utf-8")
 
     def _write_summary(self, summary: Summary) -> None:
         """The digests come first, so that no summary is stored without them."""
-        self._add_files(_list_files(summary.host_files))
+        self._add_files(list_sources(summary.host_files))
         # A report gives the simulated time beside the real time, which is that of one search.
         content = pickle.dumps(replace(summary, run=None, host_files=frozenset(), simulated_time=0))
         with wrap_write_errors(self.folder):
@@ -219,22 +211,8 @@ def _describe_survey(run: Run) -> dict[str, str]:
     return {name: hashlib.sha256(text.encode()).hexdigest() for name, text in texts.items()}
 
 
-def _list_files(used: Iterable[str]) -> list[str]:
-    return [path for path in list_sources(used) if not path.startswith(_VOLATILE_FOLDERS)]
-
-
 def _list_modules() -> Iterator[str]:
     for name, module in list(sys.modules.items()):
         file = getattr(module, "__dict__", {}).get("__file__")
         if isinstance(file, str) and name.partition(".")[0] not in sys.stdlib_module_names:
             yield os.path.abspath(file)
-
-
-def _hash_file(path: str) -> str:
-    if not os.path.isfile(path):  # opening a pipe would block
-        return _UNREADABLE
-    try:
-        with open(path, "rb") as file:
-            return hashlib.file_digest(file, "sha256").hexdigest()
-    except OSError:
-        return _UNREADABLE

@@ -35,6 +35,10 @@ _BYTECODE: Final = re.compile(r"__pycache__/([^/.]+)\.[^/]+\.pyc$")
 """A cache, which stands for its source."""
 _INDEXES: Final = ("/ld.so.cache", "/pyvenv.cfg", ".pth")
 """These say where other files are, and differ in each installation. The files that they lead to count."""
+_VOLATILE_FOLDERS: Final = ("/proc/", "/sys/", "/dev/")
+_UNREADABLE: Final = "unreadable"
+_EDITED: Final = "edited during the search"
+"""Stands for the digest of a file that a run may have read in an earlier version."""
 
 
 def list_sources(paths: Iterable[str]) -> list[str]:
@@ -43,7 +47,34 @@ def list_sources(paths: Iterable[str]) -> list[str]:
     The tables of users and hosts are left out, since unrelated installations add to them.
     """
     sources = {_BYTECODE.sub(r"\1.py", path) for path in paths}.difference(CONSTANT_FILES, TABLES)
-    return sorted(path for path in sources if not path.endswith(_INDEXES))
+    return sorted(
+        path for path in sources if not (path.endswith(_INDEXES) or path.startswith(_VOLATILE_FOLDERS))
+    )
+
+
+def hash_files(paths: Iterable[str], start_time: int) -> dict[str, str]:
+    """Return the digests of files that runs have read since a time, which is in nanoseconds."""
+    digests = {}
+    for path in paths:
+        digest = _hash_file(path)
+        is_edited = digest != _UNREADABLE and os.stat(path).st_ctime_ns > start_time
+        digests[path] = _EDITED if is_edited else digest
+    return digests
+
+
+def find_changed_file(digests: Mapping[str, str]) -> str | None:
+    """Return the first file that differs from what `hash_files` has found."""
+    return next((path for path, digest in digests.items() if _hash_file(path) != digest), None)
+
+
+def _hash_file(path: str) -> str:
+    if not os.path.isfile(path):  # opening a pipe would block
+        return _UNREADABLE
+    try:
+        with open(path, "rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+    except OSError:
+        return _UNREADABLE
 
 
 @dataclass(frozen=True)
