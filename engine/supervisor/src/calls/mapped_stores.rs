@@ -132,7 +132,7 @@ impl Supervisor {
         self.protect(id, &mappings, libc::PROT_READ)?;
         if let Ok(metadata) = target.path.metadata() {
             let offset = target.offset + (address - target.addresses.start);
-            self.disk.note_write(
+            self.disk.note_store(
                 &metadata,
                 Some(&(offset..offset + 1)).filter(|_| !is_long),
                 self.clock.now(),

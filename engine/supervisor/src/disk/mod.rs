@@ -193,6 +193,12 @@ impl Disk {
         }
     }
 
+    /// As `note_write`, for a store through such a mapping.
+    pub fn note_store(&mut self, metadata: &Metadata, bytes: Option<&Range<u64>>, now: Time) {
+        self.note_write(metadata, bytes, now);
+        self.note_change(metadata, |versions| versions.has_new_store = true);
+    }
+
     pub fn stop_watching_mappings(&mut self) {
         for versions in self.files.values() {
             let mut versions = versions.borrow_mut();

@@ -223,6 +223,9 @@ impl Disk {
                     variants.add_zeros(old, &observation.content, &find_prefixes(observation));
                 }
             }
+            for older in observations.iter().rev().skip(1) {
+                variants.add("OVERWRITTEN", &find_prefixes(older), &older.content.overwrite_with(new));
+            }
             variants.add("OVERWRITTEN", &epoch.prefixes, &durable.overwrite_with(new));
         }
         if let Some(length) = epoch.next_length {

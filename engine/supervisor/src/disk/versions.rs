@@ -42,6 +42,7 @@ pub struct Observation {
     pub sequence: u64,
     /// The value of `Versions::growth_sequence` then.
     pub growth_sequence: u64,
+    is_from_store: bool,
 }
 
 /// A truncation within a block. XFS clears the rest of that block only in the page cache, so the old bytes can
@@ -99,6 +100,8 @@ pub struct Versions {
     pub has_writable_mapping: bool,
     /// Whether each store through them is noted like a write.
     pub are_stores_noted: bool,
+    /// Whether such a store has changed it since it was last observed.
+    pub has_new_store: bool,
 }
 
 fn to_blocks(bytes: &Range<u64>) -> Range<u64> {
@@ -179,11 +182,17 @@ impl Versions {
             Some(last) => (&last.content, last.sequence),
             None => (&self.durable, self.durable_sequence),
         };
+        let is_from_store = std::mem::take(&mut self.has_new_store);
         if content != *known || known_since < self.resize_sequence {
-            self.observations.push(Observation { content, sequence, growth_sequence: self.growth_sequence });
+            // Of consecutive stores only the last is kept, or a few of them would displace all other versions.
+            if is_from_store && self.observations.last().is_some_and(|last| last.is_from_store) {
+                self.forgotten_sequence = self.observations.pop().map(|last| last.sequence);
+            }
+            let growth_sequence = self.growth_sequence;
+            self.observations.push(Observation { content, sequence, growth_sequence, is_from_store });
         }
         if self.observations.len() > MAX_OBSERVATIONS {
-            self.forgotten_sequence = Some(self.observations.remove(0).sequence);
+            self.forgotten_sequence = self.forgotten_sequence.max(Some(self.observations.remove(0).sequence));
         }
         Ok(())
     }
