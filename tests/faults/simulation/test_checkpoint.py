@@ -3,6 +3,7 @@
 import os
 import pickle
 import shutil
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -109,6 +110,17 @@ def test_a_changed_system_is_refused(change, message, monkeypatch):
     search()
     change(monkeypatch)
     with pytest.raises(OutdatedCheckpointError, match=message):
+        search()
+
+
+@pytest.mark.exhaustive
+def test_a_module_without_a_cache_of_its_bytecode_counts():
+    command = [sys.executable, "-S", "-c", "import rules; print(rules.TEXT, end='')"]
+    Path("box.py").write_text(SOURCE.replace('["cat", name]', repr(command)))
+    Path("rules.py").write_text("TEXT = 'ok'\n")
+    assert search().verdict is Verdict.HOLDS
+    Path("rules.py").write_text("TEXT = 'ok'  # edited\n")
+    with pytest.raises(OutdatedCheckpointError, match=r"rules\.py has changed"):
         search()
 
 

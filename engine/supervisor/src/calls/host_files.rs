@@ -66,6 +66,13 @@ impl HostFiles {
             self.used.push((time, path.into()));
         }
     }
+
+    /// Takes note of a `.pyc` file that the `compiler` has provided. The host may have only its source.
+    fn note_compiled(&mut self, time: Time, path: &Path) {
+        if self.tried.insert(path.to_owned()) {
+            self.used.push((time, path.into()));
+        }
+    }
 }
 
 impl Supervisor {
@@ -89,10 +96,11 @@ impl Supervisor {
         if flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_DIRECTORY) != libc::O_RDONLY {
             return Ok(None);
         }
-        self.host_files.note_use(self.clock.now(), &path);
         if let Some(action) = self.open_bytecode(call, &path, flags)? {
+            self.host_files.note_compiled(self.clock.now(), &path);
             return Ok(Some(action));
         }
+        self.host_files.note_use(self.clock.now(), &path);
         self.open_fixed(call, &path, flags)
     }
 
