@@ -87,6 +87,7 @@ def test_properties_scripts_assertions_and_namesakes_get_none():
             self.seen = await self.redis.count() + w.data
             assert not self.db.rows("t")
             print(self.queue.messages)
+            await self.db.select("t", where=lambda row: row.count_for_property)
 
     result = search(Observes())
     assert result.mistakes == ()

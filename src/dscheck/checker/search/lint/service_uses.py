@@ -52,10 +52,18 @@ def _select_process_code(model: Model, methods: Sequence[Method]) -> list[Method
     selected = [method for method in of_clients if method.function in processes]
     helpers = [method for method in of_clients if not method.kind]
     for method in selected:  # the list grows
-        names = {node.id for node in method.syntax_nodes if isinstance(node, ast.Name)}
-        names |= {node.attr for node in method.syntax_nodes if isinstance(node, ast.Attribute)}
+        names = _list_helper_names(method)
         selected += [one for one in helpers if one.node.name in names and one not in selected]
     return selected
+
+
+def _list_helper_names(method: Method) -> set[str]:
+    """An attribute of an unknown object counts only in a call, since `row.total` is no helper."""
+    nodes = method.syntax_nodes
+    called = {node.func for node in nodes if isinstance(node, ast.Call)}
+    attributes = (node for node in nodes if isinstance(node, ast.Attribute))
+    names = {node.attr for node in attributes if node in called or method.list_owner_classes(node)}
+    return names | {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
 def _runs_at_service(method: Method, processes: Container[object]) -> bool:
