@@ -11,7 +11,7 @@ import pytest
 
 from dscheck import Verdict, simulate_system
 from dscheck.common.checkpoints import CheckpointError, OutdatedCheckpointError
-from dscheck.simulation.search import seeds
+from dscheck.simulation.search import checkpoint, seeds
 from dscheck.simulation.search.checkpoint import Checkpoint
 from support.command import dscheck
 
@@ -111,6 +111,14 @@ def test_a_changed_system_is_refused(change, message, monkeypatch):
     change(monkeypatch)
     with pytest.raises(OutdatedCheckpointError, match=message):
         search()
+
+
+@pytest.mark.exhaustive
+def test_a_checkpoint_of_another_release_starts_again(executed, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(checkpoint, "version", lambda: "0.0.1")
+        search()
+    assert (search().runs, search().runs, executed) == (1, 2, [0, 0, 1])
 
 
 @pytest.mark.exhaustive

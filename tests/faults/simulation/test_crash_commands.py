@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from dscheck import DscheckError, Verdict, crash
-from dscheck.simulation.crash import faults, machine, runs
+from dscheck.simulation.crash import checkpoints, faults, machine, runs
 from dscheck.simulation.crash.folders import Folder
 from support.command import dscheck
 
@@ -309,6 +309,16 @@ def test_a_checkpoint_of_another_subject_is_refused(folder, file, part):
         changed.write("\n")
     with pytest.raises(DscheckError, match=f"{part} has changed since the checkpoint saved"):
         run(SAFE, check, checkpoint="saved")
+
+
+def test_a_checkpoint_of_another_release_starts_again(folder, monkeypatch):
+    def count_tried():
+        return run(SAFE, checkpoint="saved", points=1).to_json()["faults"][0]["tried"]
+
+    with monkeypatch.context() as patch:
+        patch.setattr(checkpoints, "version", lambda: "0.0.1")
+        assert count_tried() == 1
+    assert [count_tried(), count_tried()] == [1, 2]
 
 
 def test_resume_continues_a_crash_test(folder):

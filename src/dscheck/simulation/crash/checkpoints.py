@@ -42,7 +42,7 @@ _FAULT_SHAPE: Final = {
     "has_diverged": bool,
     "caveats": {**{name: [str] for name in _CAVEATS}, "spared_files": {"*": str}},
 }
-_SHAPE: Final = {"subject": {"*": str}, "files": {"*": str}, "faults": {"*": _FAULT_SHAPE}}
+_SHAPE: Final = {"version": str, "subject": {"*": str}, "files": {"*": str}, "faults": {"*": _FAULT_SHAPE}}
 
 
 class Checkpoint:
@@ -75,7 +75,7 @@ class Checkpoint:
 
     def _load(self, tests: Sequence[FaultTest]) -> None:
         stored = read_checkpoint_file(self._file, CRASH_CHECKPOINT, _SHAPE)
-        if stored is None:
+        if stored is None or stored["version"] != version():  # another release may have other points
             return
         parts = (part for part, digest in self._subject.items() if stored["subject"].get(part) != digest)
         if changed := find_changed_file(stored["files"]) or next(parts, None):
@@ -94,6 +94,7 @@ class Checkpoint:
         self._files |= hash_files(new, self._host.start_time)
         data = {
             "schema": CRASH_CHECKPOINT.schema,
+            "version": version(),
             "subject": self._subject,
             "files": self._files,
             "faults": self._faults,
@@ -127,7 +128,6 @@ def describe_subject(baseline: Baseline, check: str) -> dict[str, str]:
     """Return a digest of each thing on which the saved points depend, by its name in a message."""
     first, checker = baseline.first, baseline.checker
     parts = {
-        "the version of dscheck": version(),
         "the command": first.program.command,
         "the check": check,
         "the folder": first.final.entries.original.compute_fingerprint(),

@@ -101,6 +101,8 @@ class Checkpoint:
         stored = read_checkpoint_file(self._file, _FORMAT, _SHAPE)
         if stored is None and self._runs.exists():
             raise CheckpointError(f"{self._runs} is not from a checkpoint: choose another folder")
+        if stored and stored["options"].get("dscheck") != version():
+            stored = None  # another release makes other runs; under a new id, its summaries do not count
         self._is_new = stored is None
         self._manifest = stored or {
             "schema": _FORMAT.schema,
