@@ -10,6 +10,7 @@ real state is *covered* if, among the states that dscheck tries at that point,
 
 So a check that fails on the real state for its names, for one wrong sector, or for a short file, also fails
 in dscheck. A check that fails only on a combination, such as a new index with old data, may pass.
+`KNOWN_DIFFERENCES` has the real states that are known not to be covered.
 """
 
 import errno
@@ -96,6 +97,30 @@ def test_each_real_state_is_covered_and_no_state_is_forbidden(file_system, famil
     differences = comparison.forbidden + comparison.uncovered
     assert not differences, "\n".join(map(str, differences))
     assert comparison.matches[Match.TRIED] > 0.8 * comparison.matches.total()
+
+
+KNOWN_DIFFERENCES = {
+    "the version of a file before many stores": (
+        step("create", "c", "x" * 8),
+        step("write_back", "c", 0, 0),
+        step("commit_journal"),
+        step("store", "c", 0, "y" * 8),
+    ),
+    "an overwrite of unsynced data, without its new length": (
+        step("create", "c", "x"),
+        step("write_back", "c", 0, 0),
+        step("commit_journal"),
+        step("rename", "c", "f"),
+        step("write", "f", 0, "y" * 9),
+        step("write_back", "f", 0, 0),
+    ),
+}
+
+
+@pytest.mark.xfail(raises=AssertionError, reason="dscheck does not cover this state")
+@pytest.mark.parametrize("case", KNOWN_DIFFERENCES)
+def test_a_known_difference(file_system, case):
+    assert not compare([KNOWN_DIFFERENCES[case]], [file_system]).uncovered
 
 
 def write_check(program, folder):
