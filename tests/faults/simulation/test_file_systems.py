@@ -10,7 +10,6 @@ real state is *covered* if, among the states that dscheck tries at that point,
 
 So a check that fails on the real state for its names, for one wrong sector, or for a short file, also fails
 in dscheck. A check that fails only on a combination, such as a new index with old data, may pass.
-`KNOWN_DIFFERENCES` has the real states that are known not to be covered.
 """
 
 import errno
@@ -99,13 +98,14 @@ def test_each_real_state_is_covered_and_no_state_is_forbidden(file_system, famil
     assert comparison.matches[Match.TRIED] > 0.8 * comparison.matches.total()
 
 
-KNOWN_DIFFERENCES = {
+RARE_STATES = {
     "the version of a file before many stores": (
         step("create", "c", "x" * 8),
         step("write_back", "c", 0, 0),
         step("commit_journal"),
         step("store", "c", 0, "y" * 8),
     ),
+    "truncated data that comes back": (step("truncate", "b", 2), step("write_sync", "b", 27, "x")),
     "an overwrite of unsynced data, without its new length": (
         step("create", "c", "x"),
         step("write_back", "c", 0, 0),
@@ -117,10 +117,9 @@ KNOWN_DIFFERENCES = {
 }
 
 
-@pytest.mark.xfail(raises=AssertionError, reason="dscheck does not cover this state")
-@pytest.mark.parametrize("case", KNOWN_DIFFERENCES)
-def test_a_known_difference(file_system, case):
-    assert not compare([KNOWN_DIFFERENCES[case]], [file_system]).uncovered
+@pytest.mark.parametrize("case", RARE_STATES)
+def test_a_rare_state_is_covered(file_system, case):
+    assert not compare([RARE_STATES[case]], [file_system]).uncovered
 
 
 def write_check(program, folder):
