@@ -1720,6 +1720,8 @@ class Supervisor:
         """Return the files of the disk that were mapped for writing."""
     def describe_unsynced(self) -> list[list[Any]]:
         """Return the journal, and the files that a power loss could change."""
+    def observe_files(self) -> None:
+        """Let a later description include the present versions of the files, as `describe_unsynced` does."""
     def serve_turns(self, descriptor: int) -> bytes:
         """Serve the requests for turns on a `Connection`, and return the first other message."""
     def log_calls(self) -> None:

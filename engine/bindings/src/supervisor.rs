@@ -172,6 +172,10 @@ impl Supervisor {
         Ok([PyList::new(py, journal)?, PyList::new(py, files)?])
     }
 
+    fn observe_files(&mut self) -> PyResult<()> {
+        Ok(self.0.observe_files()?)
+    }
+
     /// The returned message is empty if the simulator has closed the socket.
     fn serve_turns(&mut self, descriptor: RawFd) -> PyResult<Vec<u8>> {
         // SAFETY: the caller keeps the socket open, and it is not closed here.

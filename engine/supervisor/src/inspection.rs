@@ -35,6 +35,11 @@ impl Supervisor {
         self.disk.describe_unsynced(&mut self.caveats.spared_files)
     }
 
+    /// Lets a later description include the present versions of the files, as `describe_unsynced` does.
+    pub fn observe_files(&mut self) -> io::Result<()> {
+        self.disk.observe_files(&mut self.caveats.spared_files).map(drop)
+    }
+
     /// Ends a turn after each write to standard output, and marks it in the log, until the next `start`. From
     /// now on, the disk follows only the working folder.
     pub fn watch_stdout(&mut self) -> io::Result<()> {

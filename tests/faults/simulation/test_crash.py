@@ -71,6 +71,14 @@ def test_a_commit_mark_can_overtake_the_data_before_it(folder, between, verdict)
     assert ("in any order" in str(result)) == (verdict is Verdict.VIOLATED)
 
 
+@slow
+def test_a_commit_mark_may_precede_its_data_in_the_file(folder):
+    Path("data/a").write_text("." * 8192)
+    code = "import os; f = os.open('a', 2); os.pwrite(f, b'D', 4096); os.pwrite(f, b'C', 0)"
+    result = run_python(code, "test -s a && { grep -q D a || ! grep -q C a; }", "power")
+    assert "in any order" in get_failure(result)["cause"]
+
+
 CAUSES = {
     "in place": ("echo new > a", OLD_OR_NEW, "kill", "`a` is changed in place"),
     "two steps": (
@@ -148,6 +156,12 @@ CAUSES = {
         OLD_OR_NEW,
         "disk-full",
         "exits with 0 despite operation 2",
+    ),
+    "deleted too early": (
+        "rm a; echo new > a || true",
+        OLD_OR_NEW,
+        "disk-full",
+        "`a` is already deleted when",
     ),
     "pipeline": ("echo new | cat > b || true; mv b a", OLD_OR_NEW, "disk-full", "exits with 0"),
     "copy": ("cp a b || true; mv b a", OLD_OR_NEW, "disk-full", "exits with 0"),

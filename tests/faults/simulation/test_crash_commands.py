@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 from contextlib import closing
+from itertools import count
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -265,6 +266,14 @@ def test_junit_has_a_case_for_each_fault(folder):
     }
 
 
+def test_each_failure_in_junit_has_its_own_report_and_the_page_has_the_first(folder):
+    run_command("--junit", "out.xml", "--html", "out.html", script="echo new > a")
+    texts = {case.get("name"): case.findtext("failure") for case in ElementTree.parse("out.xml").getroot()}
+    assert "-- the command is killed --" in texts["kill"]
+    assert "-- the power fails --" in texts["power"]
+    assert "-- the command is killed --" in Path("out.html").read_text()
+
+
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("fault", ["kill", "power", "disk-full"])
 def test_a_checkpoint_continues_without_repeating_a_point(folder, monkeypatch, fault):
@@ -275,6 +284,20 @@ def test_a_checkpoint_continues_without_repeating_a_point(folder, monkeypatch, f
     assert 'to continue, run it again with checkpoint="saved"' in str(first)
     assert run(SAFE, OLD_OR_NEW, fault, checkpoint="saved").check().account == whole.account
     assert len(set(finished)) == len(finished) == whole.account.exercised[0].count
+
+
+def test_a_later_call_tries_the_versions_of_a_file_from_earlier_points(folder):
+    script = "echo one 1<> a; sync d; echo two 1<> a; echo saved"
+    check = 'test -z "$DSCHECK_OUTPUT" || ! grep -q one a'
+    verdicts = {run(script, check, "power", checkpoint="saved", points=1).verdict for _ in range(8)}
+    assert verdicts - {Verdict.UNDECIDED} == {Verdict.VIOLATED}
+
+
+def test_a_time_limit_is_divided_among_the_faults(folder, monkeypatch):
+    monkeypatch.setattr(faults, "monotonic", count(0, 10**6).__next__)  # each point uses up its fault's share
+    result = run(SAFE, OLD_OR_NEW, "kill", "power", seconds=10**5, progress=interrupt_after(2))
+    assert [fault["tried"] for fault in result.to_json()["faults"]] == [1, 1]
+    assert run(SAFE, OLD_OR_NEW, "kill", "power", seconds=10**5).verdict is Verdict.HOLDS
 
 
 def test_a_checkpoint_hides_no_violation_and_no_doubt(folder):

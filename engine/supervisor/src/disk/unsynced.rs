@@ -93,6 +93,19 @@ impl Disk {
         }
         spared.extend(self.spared_names.clone());
         let mut list = FileList::default();
+        for (name, versions) in self.observe_files(spared)? {
+            let index = self.add_file(&mut list, versions);
+            list.files[index].names.push(name);
+        }
+        let journal =
+            self.journal.iter().map(|(_, change)| self.describe_change(change, &mut list)).collect();
+        Ok(Unsynced { journal, files: list.files })
+    }
+
+    /// Remembers the present content of each file, to which a later power loss may return. Returns the files
+    /// that are not durable.
+    pub fn observe_files(&self, spared: &mut SparedFiles) -> io::Result<Vec<(String, &SharedVersions)>> {
+        let mut unsynced = Vec::new();
         for (path, metadata) in self.list_files().into_iter().filter(|(path, _)| self.follows(path)) {
             let id = identify(&metadata);
             if let Some(reason) = self.spared.get(&id) {
@@ -107,13 +120,10 @@ impl Disk {
             };
             versions.borrow_mut().observe(&file, self.last_sequence)?;
             if !versions.borrow().is_durable() {
-                let index = self.add_file(&mut list, versions);
-                list.files[index].names.push(name_file(&path));
+                unsynced.push((name_file(&path), versions));
             }
         }
-        let journal =
-            self.journal.iter().map(|(_, change)| self.describe_change(change, &mut list)).collect();
-        Ok(Unsynced { journal, files: list.files })
+        Ok(unsynced)
     }
 
     /// Returns the index of a file, which is described only once.

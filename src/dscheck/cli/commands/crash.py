@@ -13,7 +13,7 @@ from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import derive_option, request_options
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import show
-from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration, plural
@@ -22,7 +22,11 @@ from dscheck.simulation.crash.crash import crash as test_crashes
 from dscheck.simulation.crash.crash import require_outside
 from dscheck.simulation.crash.request import CrashRequest
 
-_outputs: Final = Outputs(Output(shared_options.JSON, JSON), Output(shared_options.JUNIT, "to_junit"))
+_outputs: Final = Outputs(
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.JUNIT, "to_junit"),
+)
 _FOLDER: Final = Option("Checks", "folder", "The files before the command, which runs in a copy of DIR.")
 _CHECK: Final = Option(
     "Checks",

@@ -122,17 +122,23 @@ class _Session:
         first, workers = baseline.first, self.request.workers or default_workers()
         if not first.has_effect:
             return
-        tester = FaultTester(
-            self.host, first.program, baseline.checker, first.run, self.request.points, workers, self._report
-        )
+        tester = FaultTester(self.host, first.program, baseline.checker, first.run, workers, self._report)
         faults = self.request.list_faults()
         self.tests = [FaultTest(fault, len(tester.list_candidates(fault))) for fault in faults]
         if self.request.checkpoint is not None:
             subject = describe_subject(baseline, self.check)
             self.checkpoint = Checkpoint(Path(self.request.checkpoint), subject, self.host)
         with self.checkpoint.keep(self.tests) if self.checkpoint else nullcontext():
-            for test in self.tests:
-                tester.test(test)
+            self._test_faults(tester)
+
+    def _test_faults(self, tester: FaultTester) -> None:
+        """Under a time limit, each fault first gets an equal share of what is left."""
+        totals = [len(test.tried) + self.request.points for test in self.tests]
+        for position, (test, total) in enumerate(zip(self.tests, totals, strict=True)):
+            if (seconds := self.budget.seconds_left) is not None:
+                tester.test(test, total, seconds / (len(self.tests) - position))
+        for test, total in zip(self.tests, totals, strict=True):
+            tester.test(test, total)
 
     def _report(self) -> None:
         if self.checkpoint:

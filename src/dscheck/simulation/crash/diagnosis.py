@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import Final
 
 from dscheck.common.formatting import join_first
@@ -83,9 +84,14 @@ def _advise_on_failed_sync(trial: Trial, folder: Folder) -> str:
 
 def _advise_on_full_disk(trial: Trial, folder: Folder) -> str:
     call = f"operation {trial.point.operation + 1}"
+    changes = trial.state.entries.changes
+    deletions = (one for one in trial.operations[: trial.point.operation] if one.call in DELETIONS)
+    deleted = [one.paths[0] for one in deletions if one.paths[0] in changes]
+    if deleted and not any(changes.values()):
+        return f"`{deleted[0]}` is already deleted when {call} fails: {_REPLACE}"
     if trial.state.exit_status == 0:
         return f"the command exits with 0 despite {call}: check the result of each write, flush and close"
-    if not trial.state.entries.changes:
+    if not changes:
         return "the folder is as before, but the check does not accept the command's output or exit status"
     later = range(trial.point.operation, len(trial.operations))
     for index in later:
@@ -126,7 +132,8 @@ def _advise_on_data(trial: Trial, loss: PowerLoss) -> str:
     name, damage = next(iter(loss.damaged.items()))
     last_change, written_name = _find_last_change(trial.operations[: trial.point.operation + 1], name)
     operation = trial.operations[trial.point.operation]
-    if damage in (Damage.REORDERED, Damage.OVERWRITTEN):
+    is_torn_overwrite = damage is Damage.TORN and _has_several_overwrites(trial, name)
+    if damage in (Damage.REORDERED, Damage.OVERWRITTEN) or is_torn_overwrite:
         return f"writes to `{name}` reach the disk in any order: fsync it between dependent ones"
     if last_change == trial.point.operation or (operation.effect is Effect.SYNC and name in operation.paths):
         remedy = "detect and drop an incomplete end when reading" if damage is not Damage.LOST else "recover"
@@ -135,6 +142,16 @@ def _advise_on_data(trial: Trial, loss: PowerLoss) -> str:
         names = join_first([f"`{one}`" for one in loss.damaged])
         return f"fsync {names} {_name_deadline(trial)}"
     return f"fsync `{written_name}` {_name_deadline(trial)}"
+
+
+def _has_several_overwrites(trial: Trial, name: str) -> bool:
+    """Return whether a file has had several changes since its last sync, and has its original length."""
+    before = trial.operations[: trial.point.operation + (0 if trial.point.is_before else 1)]
+    own = [one for one in reversed(before) if name in one.paths]
+    unsynced = list(takewhile(lambda one: one.effect is not Effect.SYNC, own))
+    entries = trial.state.entries
+    original = Content(entries.original).get(name)
+    return len(unsynced) > 1 and original is not None and len(original.content) == len(entries[name].content)
 
 
 def _find_last_change(operations: Sequence[Operation], name: str) -> tuple[int | None, str]:

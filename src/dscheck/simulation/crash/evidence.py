@@ -18,8 +18,8 @@ from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER, SYNC_ERROR
 from dscheck.simulation.crash.runs import Run, State
 from dscheck.simulation.machines.machine import Caveats
 
-_CLONE: Final = "ioctl 0x40049409"
-"""`FICLONE`, which `cp` tries first. It fails on a machine's disk, as on ext4."""
+_HARMLESS_CALLS: Final = ("ioctl 0x40049409", "ioctl 0xc020660b")
+"""`FICLONE`, which `cp` tries first, fails on a machine's disk as on ext4. `FS_IOC_FIEMAP` only reads."""
 HIDDEN_FROM_CHECK: Final = "sees no owners, hard links, extended attributes or times that the command sets"
 _ASSUMPTIONS: Final = {
     KILL: f"one schedule of threads; no fault during the check, which {HIDDEN_FROM_CHECK}",
@@ -90,7 +90,7 @@ def account_for_caveats(caveats: Caveats, faults: Collection[str]) -> Account:
 
 
 def _warn_of_calls(caveats: Caveats) -> Iterator[str]:
-    if calls := [call for call in caveats.system_calls if call != _CLONE and not call.endswith("xattr")]:
+    if calls := [call for call in caveats.system_calls - {*_HARMLESS_CALLS} if not call.endswith("xattr")]:
         yield f"the simulation does not follow the effects of {_join(calls)}"
     if caveats.denials:
         yield f"the simulation has denied {_join(caveats.denials)}"

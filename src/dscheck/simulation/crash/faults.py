@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
 from time import monotonic
 from typing import Final, NamedTuple
 
@@ -89,22 +90,24 @@ class FaultTester:
     program: Program
     checker: Checker
     first_run: Run
-    limit: int
     workers: int
     on_trial: Callable[[], None]
 
     def list_candidates(self, fault: str) -> list[int]:
         return [index for index in range(len(self.first_run.points)) if self._is_candidate(fault, index)]
 
-    def test(self, test: FaultTest) -> None:
-        """Try further points, up to the limit. `test` stays valid if this is interrupted."""
+    def test(self, test: FaultTest, total: int, seconds: float = inf) -> None:
+        """Try further points, until `total` have been tried or one ends after the `seconds`.
+
+        `test` stays valid if this is interrupted.
+        """
         operations, points = self.first_run.operations, self.first_run.points
         untried = [index for index in self.list_candidates(test.fault) if index not in test.tried]
-        if not untried:
+        if test.failure or not untried or len(test.tried) >= total:
             return
-        chosen = choose_points(operations, points, untried, self.limit)
+        chosen = choose_points(operations, points, untried, total - len(test.tried))
         jobs = self._list_jobs(test, chosen)
-        start = monotonic() - test.seconds
+        start, end = monotonic() - test.seconds, test.seconds + seconds
         with closing(jobs), closing(self._run_in_order(jobs)) as results:
             for result in results:
                 if isinstance(result, _Finished):
@@ -115,6 +118,8 @@ class FaultTester:
                 if test.failure:
                     return
                 self.on_trial()
+                if test.seconds > end:
+                    return
 
     def _add_trial(self, test: FaultTest, trial: Trial) -> None:
         if trial.caveats:
@@ -169,7 +174,11 @@ class FaultTester:
         known = set(test.states)
         with self.host.start(self.program, self.host.initial) as machine:
             run = Run(self.host, machine)
-            for index in filter(chosen.__contains__, run.advance()):
+            for index in run.advance():
+                if index not in chosen:
+                    if test.fault == POWER and chosen:
+                        machine.observe_files()
+                    continue
                 if not self._has_repeated(run, index):
                     break
                 for state, job in self._list_states(test, run, index):

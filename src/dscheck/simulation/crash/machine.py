@@ -147,6 +147,10 @@ class FolderMachine(ServerMachine):
         self._fetch_caveats()
         return description
 
+    def observe_files(self) -> None:
+        """At a point that is skipped, keep the versions of files that a later power loss can leave."""
+        self._request("list a command's unsynced changes", ("observe_files", ()))
+
     def describe_last_sync(self) -> tuple[str, str]:
         """Return its call and its path."""
         call, path = self._request("watch a command", ("describe_last_sync", ()))

@@ -182,8 +182,20 @@ class CrashTest(Outcome):
         kind = "failure" if self.verdict is Verdict.VIOLATED else "error"
         problem = None if self else (kind, self.sentence())
         whole = Check("keeps its files intact", problem, list_case_facts(self, self.account.describe()))
-        checks = [whole, *map(_build_check, self._tests)]
+        checks = [whole, *map(self._build_check, self._tests)]
         return render_suite(self.report(), checks, Path(self.command[0]).name, self.seconds)
+
+    def _build_check(self, test: FaultTest) -> Check:
+        if test.failure:
+            fault, report = _name_fault(test, test.failure), replace(self, _tests=[test]).report()
+            if test.doubt:
+                return Check(test.fault, ("error", f"after {fault}, {test.doubt}"), report=report)
+            return Check(test.fault, ("failure", f"the check fails after {fault}"), report=report)
+        if len(test.tried) < test.points:
+            return Check(
+                test.fault, ("error", f"only {len(test.tried):,} of {test.points:,} points were tried")
+            )
+        return Check(test.fault)
 
     def save(self, into: Path | None = None) -> CrashTest:
         """Keep the damaged folder of each failure, and return the result that says where.
@@ -249,17 +261,6 @@ class CrashTest(Outcome):
 def list_last_lines(output: str) -> list[str]:
     lines = [line.rstrip() for line in output.splitlines() if line.strip()]
     return [shorten(line, _MAX_WIDTH) for line in lines[-_OUTPUT_LINES:]]
-
-
-def _build_check(test: FaultTest) -> Check:
-    if test.failure:
-        fault = _name_fault(test, test.failure)
-        if test.doubt:
-            return Check(test.fault, ("error", f"after {fault}, {test.doubt}"))
-        return Check(test.fault, ("failure", f"the check fails after {fault}"))
-    if len(test.tried) < test.points:
-        return Check(test.fault, ("error", f"only {len(test.tried):,} of {test.points:,} points were tried"))
-    return Check(test.fault)
 
 
 def _name_fault(test: FaultTest, trial: Trial) -> str:
