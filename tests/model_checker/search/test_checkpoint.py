@@ -317,7 +317,8 @@ def test_a_moved_model_gives_a_hint(tmp_path: Path) -> None:
     dscheck("explore", "two_phase_commit", "--checkpoint", tmp_path)
     command = json.loads((tmp_path / "command.json").read_text())
     (tmp_path / "command.json").write_text(json.dumps({**command, "folder": str(tmp_path / "gone")}))
-    assert f"explore MODEL --checkpoint {tmp_path}" in " ".join(dscheck("resume", tmp_path).output.split())
+    hint = f"repeat dscheck explore in the project's folder, with --checkpoint {tmp_path}"
+    assert hint in " ".join(dscheck("resume", tmp_path).output.split())
 
 
 @pytest.mark.sampled(4)
