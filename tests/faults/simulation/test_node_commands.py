@@ -181,6 +181,7 @@ def test_simulated_command_that_keeps_failing_is_restarted_with_backoff(record, 
         run = runner.attempt(Plan(0, (CallStep(25 * SECOND, "box", 0),)), Budget(Limits())).run
     starts = [int(line) for line in run.logs["worker"].splitlines() if line.isdigit()]
     assert [later - earlier for earlier, later in pairwise(starts)][: len(pauses)] == pauses
+    assert any("8 s longer than its limits" in text for text in run.account.assumptions) == (revision == 8)
 
 
 @pytest.mark.exhaustive

@@ -260,6 +260,8 @@ class _ServerExecution(Execution):
             assumptions.append(_SEPARATE_DISKS)
         if self._world.settings.own_steps:
             assumptions.append(_HIDDEN_FILES)
+        if pause := self._load.assertions.restart_pause:
+            assumptions.append(f"recovery may take {pause} s longer than its limits, since a role restarts")
         return super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
 
     def _count_assertions(self) -> AssertionCounts:
