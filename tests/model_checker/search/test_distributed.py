@@ -15,7 +15,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dscheck import Model, Result, Verdict, action, always, before, every_step, explore, sometimes, var
-from dscheck._engine import WorkerLost
+from dscheck._engine import WorkerLost, resident_bytes
+from dscheck.checker.search import worker_pool
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.checker.search.worker_pool import ClusterStats
 from dscheck.common.cluster import Cluster
@@ -223,3 +224,9 @@ def test_a_stopped_search_resumes_with_other_workers(
 def test_a_state_limit_is_refused() -> None:
     with pytest.raises(ValueError, match="leave out"):
         explore("raft", states=10, cluster=Cluster(2))
+
+
+def test_a_workers_share_of_the_free_memory_adds_to_what_its_process_already_has(monkeypatch):
+    monkeypatch.setattr(worker_pool, "default_workers", lambda: 8)
+    monkeypatch.setattr(worker_pool, "default_memory", lambda: 3 * resident_bytes())
+    assert explore("peterson", cluster=Cluster(2), workers=2).stop == "exhausted"

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from dscheck._engine import Worker, WorkerLost
+from dscheck._engine import Worker, WorkerLost, resident_bytes
 from dscheck.common.resources import default_memory, default_workers
 
 if TYPE_CHECKING:
@@ -106,4 +106,6 @@ def _create_worker(cores: float, memory: int | None) -> Worker:
     """Create a worker with a share of `cores`. This runs on the worker's machine."""
     local_cores, free_memory = default_workers(), default_memory()
     cores = min(cores, local_cores)
-    return Worker(max(1, int(cores)), memory or (free_memory and int(free_memory * cores / local_cores)))
+    if not memory and free_memory:  # the limit is on the whole process, which may also be the coordinator's
+        memory = (resident_bytes() or 0) + int(free_memory * cores / local_cores)
+    return Worker(max(1, int(cores)), memory)
