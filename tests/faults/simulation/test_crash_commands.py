@@ -267,7 +267,8 @@ def test_junit_has_a_case_for_each_fault(folder):
 
 
 def test_each_failure_in_junit_has_its_own_report_and_the_page_has_the_first(folder):
-    run_command("--junit", "out.xml", "--html", "out.html", script="echo new > a")
+    for _ in range(2):  # the second run replaces the page
+        assert run_command("--junit", "out.xml", "--html", "out.html", script="echo new > a").exit_code == 1
     texts = {case.get("name"): case.findtext("failure") for case in ElementTree.parse("out.xml").getroot()}
     assert "-- the command is killed --" in texts["kill"]
     assert "-- the power fails --" in texts["power"]

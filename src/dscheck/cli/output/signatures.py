@@ -90,7 +90,7 @@ _REPORTS: Final = {
         "dot": b"digraph states" + _DOT_NODES,
         "graphml": rb'<graphml [^<]*(<key [^<]*)*?<key id="d\d+" for="node" attr.name="broken" ',
     },
-    "crash": {"json": _json(CRASH), "junit": _JUNIT},
+    "crash": {"json": _json(CRASH), "html": _page(b"/* The page of a crash test "), "junit": _JUNIT},
     "matrix": {
         "json": rb"\[\s*" + _json(MATRIX) + b"|" + _MATRIX_WITHOUT_SCHEMA,
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
