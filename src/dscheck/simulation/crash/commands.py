@@ -30,7 +30,7 @@ _SHELL_WORD: Final = re.compile(
     r"""(?P<redirection>>+\s*)?(?P<word>(?:'[^']*'|"[^"]*"|\\.|[^\s;&|()<>'"`])+)"""
 )
 _PLAIN_WORD: Final = re.compile(r"[\w./+=@,:-]+")
-_BEFORE_PROGRAM: Final = re.compile(r"(^|[;&|(`\n!{]|\b(if|then|elif|else|while|until|do|exec))\s*\Z")
+_BEFORE_PROGRAM: Final = re.compile(r"(^|[;&|(`\n!{]|\b(if|then|elif|else|while|until|do|exec))\Z")
 
 
 class CommandResolver:
@@ -78,7 +78,9 @@ class CommandResolver:
             redirection, word = match["redirection"] or "", match["word"]
             if not _PLAIN_WORD.fullmatch(word) or (redirection and not self._leads_into_folder(word)):
                 return match[0]
-            is_program = bool(_BEFORE_PROGRAM.search(script[: match.start()])) and "=" not in word
+            is_program = (
+                bool(_BEFORE_PROGRAM.search(script[: match.start()].rstrip(" \t"))) and "=" not in word
+            )
             return redirection + shlex.quote(self._resolve(word, is_program=is_program))
 
         return _SHELL_WORD.sub(replace, script)
