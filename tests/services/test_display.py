@@ -26,6 +26,7 @@ from dscheck import (
     services,
     var,
 )
+from dscheck.checker.notation.code_index.imports import ImportWatch
 from dscheck.checker.notation.presentation import load_presentation
 from dscheck.checker.rules.system import System
 from dscheck.checker.stepping.browser import view
@@ -275,7 +276,10 @@ class Pipeline(Model):
         await consumer.poll()
 
 
-def test_queue_shows_where_each_message_is():
+def test_queue_shows_where_each_message_is(monkeypatch):
+    # A model with an import in a method leaves this watch, which must not stop that of the presentation.
+    monkeypatch.setattr(sys, "meta_path", [ImportWatch, *sys.meta_path])
+    monkeypatch.delitem(sys.modules, "dscheck.services.display.queue", raising=False)
     stepper, work = Stepper(Pipeline), "work(app1)"
     assert run(stepper, work) == ["queue1: 'good' is in flight at work(app1)"]
     assert get_listing(stepper, "queue1.ready") == ["'bad'"]

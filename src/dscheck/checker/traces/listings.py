@@ -89,9 +89,10 @@ class _Unreadable(Presentation):
 
 
 def _present(node: Node, run: Run) -> Presentation:
+    presentation = load_presentation(type(node))  # within a run, the import would count as the model's
     try:
         with capturing_prints(), node.layout.lock, running(run):
-            return load_presentation(type(node))(node)
+            return presentation(node)
     except UNEXPLAINED as error:
         return _Unreadable(error)
 
