@@ -135,7 +135,7 @@ def test_a_proof_is_undecided_if_its_time_ends_during_the_audit(monkeypatch):
 
     def expire(self, path, states, budget, **options):
         if options["scope"] == "any":
-            monkeypatch.setattr(type(budget), "is_expired", True)
+            monkeypatch.setattr(type(budget), "seconds_left", 0.0)
         run(self, path, states, budget, **options)
 
     monkeypatch.setattr(dict_order.DictOrderAudit, "run", expire)
