@@ -1,5 +1,6 @@
 """A call is a definite failure only if none of its requests can have had an effect."""
 
+import gc
 import json
 import socket
 import subprocess
@@ -19,6 +20,16 @@ from dscheck.recording.systems import load_system_class
 from dscheck.recording.workloads.workload import Client, Progress
 from dscheck.simulation.recorder import SimulatedRecorder
 from dscheck.simulation.rpc import DefiniteError, NodeSession, Reply
+
+
+@pytest.fixture(autouse=True)
+def without_garbage_collection():
+    """A library's finalizer or callback of the collector would count as a request that may have written."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    yield
+    if was_enabled:
+        gc.enable()
 
 
 class Store(Session):
