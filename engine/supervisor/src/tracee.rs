@@ -132,6 +132,7 @@ impl Tracee {
 
     /// Returns the address whose access has caused its `SIGSEGV`.
     pub(crate) fn read_fault_address(self) -> io::Result<u64> {
+        // SAFETY: the information of a `SIGSEGV` has an address, which is only read as a number.
         Ok(unsafe { self.read_signal()?.si_addr() } as u64)
     }
 

@@ -14,6 +14,10 @@ def without(entries, name):
     return {other: entry for other, entry in entries.items() if not is_within(other, name)}
 
 
+def remove(content, name):
+    return content.update(dict.fromkeys(content.list_within(name)))
+
+
 def test_a_content_agrees_with_a_dict(tmp_path):
     (tmp_path / "a/b").mkdir(parents=True)
     for name in ("a/b/c", "a.txt", "ab"):
@@ -29,10 +33,11 @@ def test_a_content_agrees_with_a_dict(tmp_path):
                 changes = {name: Entry(stat.S_IFREG | 0o644, choices.choice([b"0", b"1"]))}
                 content, expected = content.update(changes), expected | changes
             elif action == "remove":
-                content, expected = content.remove(name), without(expected, name)
+                content, expected = remove(content, name), without(expected, name)
             else:
                 moved = {other + one[len(name) :]: expected[one] for one in expected if is_within(one, name)}
-                content, expected = content.move(name, other), without(without(expected, name), other) | moved
+                content = remove(remove(content, name), other).update(moved)
+                expected = without(without(expected, name), other) | moved
             assert dict(content) == expected
             assert len(content) == len(expected)
             assert content.list_within(name) == sorted(one for one in expected if is_within(one, name))

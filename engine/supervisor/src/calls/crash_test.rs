@@ -5,12 +5,12 @@
 
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use syscalls::Sysno;
 
 use super::Action;
-use super::file_names::Name;
+use super::file_names::{Name, resolve_folders};
 use crate::disk::name_file;
 use crate::inodes::PID_NAMESPACE;
 use crate::thread::Call;
@@ -59,8 +59,7 @@ impl Supervisor {
     /// its lower layer.
     pub(super) fn note_failed_move(&mut self, paths: &[PathBuf]) {
         let Some(overlay) = &self.disk.overlay else { return };
-        let resolve = |path: &Path| Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
-        let paths: Vec<PathBuf> = paths.iter().filter_map(|path| resolve(path)).collect();
+        let paths: Vec<PathBuf> = paths.iter().filter_map(|path| resolve_folders(path)).collect();
         if paths.iter().all(|path| path.starts_with(&overlay.path)) {
             for name in paths.iter().filter(|path| path.is_dir()).map(|path| name_file(path)) {
                 self.caveats.denials.insert(format!("the rename of the folder {name}"));

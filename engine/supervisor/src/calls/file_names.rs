@@ -57,7 +57,7 @@ impl Name {
     }
 }
 
-fn resolve_folders(path: &Path) -> Option<PathBuf> {
+pub(super) fn resolve_folders(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }
 

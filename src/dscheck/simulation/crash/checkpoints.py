@@ -1,6 +1,6 @@
 """Saves the points that have passed, so that a later call tries only the others.
 
-A point is an index into the run without a fault, which each call makes anew. So the saved points count only
+A point is an index into the run without a fault, which each call repeats. So the saved points count only
 while that run and the check are the same. `describe_subject` and the digests of the programs' files decide
 that.
 """

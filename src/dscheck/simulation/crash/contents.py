@@ -3,8 +3,8 @@
 A command changes a few files of a folder that may have many. Each operation here costs only as much as the
 entries that differ, or that it names.
 
-    content = Content(folder).update({"a.tmp": Entry(mode, b"new")}).move("a.tmp", "a").remove("old")
-    content.changes    # {"a": Entry(mode, b"new"), "old": None, "old/1.txt": None}
+    content = Content(folder).update({"a": Entry(mode, b"new"), "a.tmp": None, "old": None})
+    content.changes    # {"a": Entry(mode, b"new"), "old": None}, if the folder has `old` but no `a.tmp`
 """
 
 from __future__ import annotations
@@ -78,15 +78,6 @@ class Content(Mapping[str, Entry]):
         """Return the name, if it exists, and those of everything below it, in sorted order."""
         changed = (other for other in self.changes if is_within(other, name))
         return sorted(other for other in {*self.original.list_within(name), *changed} if other in self)
-
-    def remove(self, name: str) -> Content:
-        """Return the content without a name, and without everything below it. The name need not exist."""
-        return self.update(dict.fromkeys(self.list_within(name)))
-
-    def move(self, old: str, new: str) -> Content:
-        """Return the content after a rename, which replaces `new` and everything below it."""
-        moved = {new + name.removeprefix(old): self[name] for name in self.list_within(old)}
-        return self.remove(old).remove(new).update(moved)
 
     def write_to(self, path: Path) -> None:
         """Create a real folder with this content. Its owner can write to all folders in it."""

@@ -269,7 +269,7 @@ def _copy_settings(link: str) -> None:
 
 
 def _write_changes(root: str, changes: EntryChanges) -> None:
-    """A folder that stays a folder keeps its content. Each other entry is created anew."""
+    """A folder that stays a folder keeps its content. Each other entry is recreated."""
     # All removals come first. Later, a name below a removed folder could lead through a new link.
     for name, entry in sorted(changes.items()):
         path = f"{root}/{name}"
