@@ -4,6 +4,9 @@
 //! mispredicted branch on nearly every lookup. For the entries 0x12, 0x25, 0x17, 0, ..., `select(0xF0, 0x10)`
 //! returns 0b101, because the first and the third match.
 
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
+
 pub const BUCKET_ENTRIES: usize = 16;
 
 /// Entries are filled from the first; 0 is a free one.
@@ -45,6 +48,29 @@ impl Bucket {
     pub fn try_push(&mut self, entry: u32) -> bool {
         let position = self.select(u32::MAX, 0).trailing_zeros() as usize;
         self.0.get_mut(position).map(|free| *free = entry).is_some()
+    }
+}
+
+/// A bucket to which several threads add entries.
+#[repr(C, align(64))]
+pub struct SharedBucket([AtomicU32; BUCKET_ENTRIES]);
+
+impl SharedBucket {
+    pub fn share(buckets: &mut [Bucket]) -> &[SharedBucket] {
+        // SAFETY: both types have the same layout, and the borrow rules out any other access.
+        unsafe { &*(std::ptr::from_mut(buckets) as *const [SharedBucket]) }
+    }
+
+    /// As `Bucket::try_push`.
+    #[inline]
+    pub fn try_push(&self, entry: u32) -> bool {
+        // A binary search without branches, for the first free entry or else the last. Other threads only
+        // fill entries, so all before `position` are taken.
+        let mut position = 0;
+        for step in [8, 4, 2, 1] {
+            position += step * usize::from(self.0[position + step - 1].load(Relaxed) != 0);
+        }
+        self.0[position..].iter().any(|free| free.compare_exchange(0, entry, Relaxed, Relaxed).is_ok())
     }
 }
 

@@ -17,12 +17,11 @@
 
 use std::ops::Range;
 
-use crate::buckets::{BUCKET_ENTRIES, Bucket, prefetch};
+use crate::buckets::{BUCKET_ENTRIES, Bucket, SharedBucket, prefetch};
 use crate::hashing::hash;
 use crate::large_pages::{allocate_table, extend_table, free_table};
 use crate::records::Record;
-use crate::shards::Shards;
-use crate::threads::{map, thread_count};
+use crate::threads::{for_each, thread_count};
 
 /// A small key with a fast, unkeyed hash. States are not chosen by an adversary.
 pub trait Key: Copy + Eq + Default + Send + Sync {
@@ -81,9 +80,8 @@ const GROWTH_FACTOR: (usize, usize) = (4, 3);
 const MAX_DOUBLED_BUCKETS: usize = 1 << 17;
 /// The number of keys to prefetch ahead in bulk insertions.
 const PREFETCH_DISTANCE: usize = 32;
-/// If threads fill the index, a task has about this many keys, and a batch at most this many tasks.
+/// If threads fill the index, a task has this many keys.
 const KEYS_PER_TASK: usize = 1 << 12;
-const MAX_TASKS: usize = 128;
 
 impl<K: Key> Interner<K> {
     /// Returns a table in which `zero` has the number 0.
@@ -304,88 +302,61 @@ impl<K: Key> Interner<K> {
 
     /// Adds the keys from number `first` on to the index.
     fn index_from(&mut self, first: usize) {
-        if self.len() - first >= 2 * KEYS_PER_TASK && thread_count() > 1 {
-            for start in (first..self.len()).step_by(MAX_TASKS * KEYS_PER_TASK) {
-                self.index_in_parallel(start..self.len().min(start + MAX_TASKS * KEYS_PER_TASK));
+        let (keys, tag_mask) = (&self.keys[..], !self.number_mask());
+        let (buckets, start) = (self.index.len(), self.index.as_ptr() as usize);
+        let list = |numbers| list_entries(keys, numbers, tag_mask, (start, buckets), first > 0);
+        let next = |position: usize| if position + 1 == buckets { 0 } else { position + 1 };
+        if keys.len() - first < 2 * KEYS_PER_TASK || thread_count() == 1 {
+            for (mut position, entry) in list(first..keys.len()) {
+                while !self.index[position].try_push(entry) {
+                    position = next(position);
+                }
             }
-            self.ordered_from = self.len();
             return;
         }
-        // `prefetch_next` prefetches the bucket of a key, and returns the hash of the key that was prefetched
-        // `PREFETCH_DISTANCE` calls earlier, whose bucket has arrived by then. `hashes` is a ring buffer of
-        // the hashes in between, and the first loop fills it.
-        let mut hashes = [0; PREFETCH_DISTANCE];
-        let mut prefetch_next = |table: &Self, number: usize| {
-            let hash = table.keys.get(number).map_or(0, |key| key.hash());
-            prefetch_home(&table.index, table.home_position(hash), first);
-            std::mem::replace(&mut hashes[number % PREFETCH_DISTANCE], hash)
-        };
-        for number in first..self.len().min(first + PREFETCH_DISTANCE) {
-            prefetch_next(self, number);
-        }
-        for number in first..self.len() {
-            self.add_entry(prefetch_next(self, number + PREFETCH_DISTANCE), number as u32);
-        }
-    }
-
-    #[inline]
-    fn add_entry(&mut self, hash: u64, number: u32) {
-        let (entry, mut position) = (self.tag(hash) | (number + 1), self.home_position(hash));
-        while !self.index[position].try_push(entry) {
-            position = self.next_position(position);
-        }
-    }
-
-    /// Adds some keys to the index, with threads that fill disjoint parts of it. A key that overflows the end
-    /// of its part belongs into another thread's part, so it is added after all threads have finished.
-    fn index_in_parallel(&mut self, numbers: Range<usize>) {
-        let part_len = self.index.len().div_ceil(numbers.len().div_ceil(KEYS_PER_TASK)).next_power_of_two();
-        let (part_count, part_bits) = (self.index.len().div_ceil(part_len), part_len.ilog2());
-        let to_entry = |number: usize| {
-            let hash = self.keys[number].hash();
-            (self.home_position(hash) as u32, self.tag(hash) | (number as u32 + 1))
-        };
-        let sorted = map(numbers.clone().step_by(KEYS_PER_TASK), |start| {
-            let entries: Vec<_> = (start..numbers.end.min(start + KEYS_PER_TASK)).map(to_entry).collect();
-            Shards::new(entries.iter().copied(), part_count, |(home, _)| (home >> part_bits) as usize)
+        let index = SharedBucket::share(&mut self.index);
+        for_each((first..keys.len()).step_by(KEYS_PER_TASK), |start| {
+            for (mut position, entry) in list(start..keys.len().min(start + KEYS_PER_TASK)) {
+                while !index[position].try_push(entry) {
+                    position = next(position);
+                }
+            }
         });
-        let overflow = map(self.index.chunks_mut(part_len).enumerate(), |(number, part)| {
-            let entries = Vec::from_iter(sorted.iter().map(|of_task| of_task.get(number))).concat();
-            fill_part(part, number * part_len, &entries, numbers.start)
-        });
-        for entry in overflow.into_iter().flatten() {
-            let number = (entry & self.number_mask()) - 1;
-            self.add_entry(self.key(number).hash(), number);
-        }
+        self.ordered_from = keys.len();
     }
 }
 
-/// Prefetches a home bucket, while the keys from number `first` on are added. If `first` is not 0, the index
-/// already holds keys and has many full buckets, so the following bucket is prefetched too.
-#[inline]
-fn prefetch_home(index: &[Bucket], position: usize, first: usize) {
-    prefetch(index.as_ptr().wrapping_add(position));
-    if first > 0 {
-        prefetch(index.as_ptr().wrapping_add(position + 1));
-    }
-}
-
-/// Adds (home position, entry) pairs to `part`, which begins at bucket `start` of an index. `first` is as for
-/// `prefetch_home`. Returns the entries that overflow its end.
-fn fill_part(part: &mut [Bucket], start: usize, entries: &[(u32, u32)], first: usize) -> Vec<u32> {
-    let mut overflow = Vec::new();
-    for &(home, _) in entries.iter().take(PREFETCH_DISTANCE) {
-        prefetch_home(part, home as usize - start, first);
-    }
-    for (done, &(home, entry)) in entries.iter().enumerate() {
-        if let Some(&(ahead, _)) = entries.get(done + PREFETCH_DISTANCE) {
-            prefetch_home(part, ahead as usize - start, first);
+/// Iterates over the home position and the entry of the keys with these numbers. It prefetches their buckets
+/// in the index with this address and length. If that `has_keys`, many buckets are full, so the following ones
+/// are prefetched too.
+#[inline(always)]
+fn list_entries<K: Key>(
+    keys: &[K],
+    numbers: Range<usize>,
+    tag_mask: u32,
+    (address, buckets): (usize, usize),
+    has_keys: bool,
+) -> impl Iterator<Item = (usize, u32)> {
+    // `prefetch_next` prefetches the bucket of a key, and returns the hash of the key that was prefetched
+    // `PREFETCH_DISTANCE` calls earlier, whose bucket has arrived by then. `hashes` is a ring buffer of the
+    // hashes in between, and the first loop fills it.
+    let mut hashes = [0; PREFETCH_DISTANCE];
+    let mut prefetch_next = move |number: usize| {
+        let hash = keys.get(number).map_or(0, |key| key.hash());
+        let home = (address as *const Bucket).wrapping_add(home_position(hash, buckets));
+        prefetch(home);
+        if has_keys {
+            prefetch(home.wrapping_add(1));
         }
-        if !part[home as usize - start..].iter_mut().any(|bucket| bucket.try_push(entry)) {
-            overflow.push(entry);
-        }
+        std::mem::replace(&mut hashes[number % PREFETCH_DISTANCE], hash)
+    };
+    for number in numbers.clone().take(PREFETCH_DISTANCE) {
+        prefetch_next(number);
     }
-    overflow
+    numbers.map(move |number| {
+        let hash = prefetch_next(number + PREFETCH_DISTANCE);
+        (home_position(hash, buckets), (hash as u32 & tag_mask) | (number as u32 + 1))
+    })
 }
 
 /// Removes the items from index `first` on that are flagged in `duplicates`. Works in place, because memory

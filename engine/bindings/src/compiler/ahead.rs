@@ -7,7 +7,7 @@ use dscheck_model::compiled::program::Program;
 use dscheck_model::compiled::worker::{Reply, Worker};
 use dscheck_model::rules::{DirectResult, RuleSet};
 use dscheck_model::search::DirectQuery;
-use dscheck_util::threads::for_each_with;
+use dscheck_util::threads::for_each_lazily;
 
 /// After this time, the threads take no further query, so that Ctrl-C is noticed.
 const MAX_DURATION: Duration = Duration::from_millis(50);
@@ -63,6 +63,6 @@ pub fn run_ahead(
             answered.push(Replies { worker: *number, replies, results, taken: 0 });
         }
     };
-    for_each_with(&mut numbered, in_time.map(|(_, chunk)| chunk), answer, || ());
+    for_each_lazily(&mut numbered, in_time.map(|(_, chunk)| chunk), answer);
     answered.into_iter().flatten().collect()
 }

@@ -50,6 +50,7 @@ pub enum Reply {
 }
 
 #[derive(Default)]
+#[repr(align(128))]
 pub struct Worker {
     memory: Memory,
     memo: Memo,

@@ -96,6 +96,7 @@ pub struct Snapshot<'a> {
     pub needs_words: bool,
     /// Whether the states are new, and their misses will be answered. Otherwise they were expanded before.
     pub is_exploring: bool,
+    pub has_other_threads: bool,
     /// Goals that have been reached and are no longer evaluated.
     pub reached_goals: &'a TreeSet,
 }

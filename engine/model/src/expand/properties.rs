@@ -87,10 +87,14 @@ pub struct PartialStateCache<Value> {
 }
 
 impl<Value: Copy + Default> PartialStateCache<Value> {
+    pub fn new(bits: &ObservedBits) -> Self {
+        PartialStateCache { bits: bits.clone(), ..PartialStateCache::default() }
+    }
+
     /// Selects the bits, and clears the cache if they have changed.
     pub fn set_bits(&mut self, bits: &ObservedBits) {
         if self.bits != *bits {
-            *self = PartialStateCache { bits: bits.clone(), ..PartialStateCache::default() };
+            *self = PartialStateCache::new(bits);
         }
     }
 
@@ -127,17 +131,27 @@ impl<Value: Copy + Default> PartialStateCache<Value> {
         Some(value)
     }
 
+    /// Like `get`, but does not count for a trial.
+    pub fn peek(&self, words: &[u64]) -> Option<&Value> {
+        let entry = self.entry_of(words);
+        self.values.get(entry)?.as_ref().filter(|_| self.has_key(entry, words))
+    }
+
     fn is_paused(&self) -> bool {
         self.lookups > TRIAL_LOOKUPS
+    }
+
+    pub fn is_active(&self) -> bool {
+        !self.bits.is_empty() && !self.is_paused()
     }
 
     /// Returns the value of a partial state, which is the default if it is new; `None` if the cache is off.
     #[inline]
     pub fn insert(&mut self, words: &[u64]) -> Option<&mut Value> {
-        let key_words = self.bits.masks.len();
-        if key_words == 0 || self.is_paused() {
+        if !self.is_active() {
             return None;
         }
+        let key_words = self.bits.masks.len();
         self.insertions += 1;
         // Grow eightfold, up to the full size, once the insertions exceed a quarter of the entries.
         if 4 * self.insertions > self.values.len() && self.keys.len() < CACHE_WORDS {

@@ -10,11 +10,16 @@
 //!
 //! This is sound because the partial state before a step and the step's effect together determine the partial
 //! state after it, and the checks read nothing else.
+//!
+//! Each thread has its own cache. After a miss there, it tries a shared one, or else every thread would check
+//! each step once. A thread never waits for its lock.
+
+use std::sync::{Mutex, MutexGuard};
 
 use dscheck_util::bit_set::FixedBitSet;
 use dscheck_util::hashing::FastMap;
 
-use super::properties::ObservedBits;
+use super::properties::{ObservedBits, PartialStateCache};
 use super::{Expander, Snapshot, Step};
 use crate::layout::Layout;
 use crate::rules::{Outcome, RuleSet, TreeKind};
@@ -35,7 +40,14 @@ pub struct StepEffects {
     by_outcome: Vec<u32>,
     /// This many of `RuleSet::step_outcomes` have their entry in `by_outcome`.
     numbered: usize,
+    /// What all threads have found since the last `update`.
+    shared: Box<SharedCache>,
 }
+
+/// Aligned to prevent false sharing.
+#[derive(Default)]
+#[repr(align(128))]
+struct SharedCache(Mutex<PartialStateCache<EffectSet>>);
 
 impl StepEffects {
     /// Numbers the effects of new outcomes, and starts over if the checks have read new bits. Call it after
@@ -55,6 +67,7 @@ impl StepEffects {
         if self.bits.is_empty() {
             return;
         }
+        *self.shared = SharedCache(Mutex::new(PartialStateCache::new(&self.bits)));
         self.by_outcome.resize(rules.outcomes.len(), UNCACHED_EFFECT);
         for &outcome in &rules.step_outcomes.order[self.numbered..] {
             let mut effect = rules.outcomes[outcome as usize].clone();
@@ -75,10 +88,32 @@ impl Expander {
     pub(crate) fn are_known_valid(
         &mut self,
         snapshot: &Snapshot,
-        mut steps: impl Iterator<Item = Step>,
+        steps: impl Iterator<Item = Step>,
     ) -> bool {
-        let Some(valid) = self.valid_steps.get(&self.words) else { return false };
-        steps.all(|step| valid.contains(snapshot.step_effects.by_outcome[step.outcome as usize]))
+        let mut effects = steps.map(|step| snapshot.step_effects.by_outcome[step.outcome as usize]);
+        let own = self.valid_steps.get(&self.words);
+        let Some(unknown) = effects.find(|&effect| !own.is_some_and(|valid| valid.contains(effect))) else {
+            return own.is_some();
+        };
+        let Some(valid) = self.copy_shared_effects(snapshot) else { return false };
+        valid.contains(unknown) && effects.all(|effect| valid.contains(effect))
+    }
+
+    /// Adds the shared cache's entry for the current state to this thread's, and returns the result.
+    #[cold]
+    fn copy_shared_effects(&mut self, snapshot: &Snapshot) -> Option<&EffectSet> {
+        let shared = *self.lock_shared_cache(snapshot)?.peek(&self.words)?;
+        let valid = self.valid_steps.insert(&self.words)?;
+        valid.union_with(&shared);
+        Some(valid)
+    }
+
+    fn lock_shared_cache<'a>(
+        &self,
+        snapshot: &Snapshot<'a>,
+    ) -> Option<MutexGuard<'a, PartialStateCache<EffectSet>>> {
+        let is_useful = snapshot.has_other_threads && self.valid_steps.is_active();
+        is_useful.then(|| snapshot.step_effects.shared.0.try_lock().ok())?
     }
 
     /// Records that these steps from the current state have passed their checks.
@@ -86,5 +121,9 @@ impl Expander {
         let Some(valid) = self.valid_steps.insert(&self.words) else { return };
         steps.iter().for_each(|step| valid.insert(snapshot.step_effects.by_outcome[step.outcome as usize]));
         valid.remove(UNCACHED_EFFECT);
+        let valid = *valid;
+        if let Some(mut shared) = self.lock_shared_cache(snapshot) {
+            shared.insert(&self.words).into_iter().for_each(|entry| entry.union_with(&valid));
+        }
     }
 }

@@ -10,6 +10,8 @@
 //! variable. In the `Digest` of a value, nodes have no names, so that states which differ only in those have
 //! the same features. Messages are not in the table.
 
+use std::sync::Arc;
+
 use dscheck_util::hashing::hash;
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +53,7 @@ impl Digest {
 }
 
 /// One of the slots of a variable.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct VariableSlot {
     slot: u32,
     /// The number of its row before any merging. For a node, that is as in a `Signature`.
@@ -61,7 +63,7 @@ pub struct VariableSlot {
     /// Identifies the member or key that the slot is for.
     member: u64,
     /// By value, as far as they are known.
-    digests: Vec<Digest>,
+    digests: Arc<Vec<Digest>>,
 }
 
 impl VariableSlot {
@@ -77,7 +79,8 @@ impl VariableSlot {
     }
 }
 
-#[derive(Default, Serialize, Deserialize)]
+/// A clone shares the digests until they grow.
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Variables {
     slots: Vec<VariableSlot>,
     /// By slot: its position in `slots`.
@@ -97,7 +100,7 @@ impl Variables {
         self.positions[slot as usize] = Some(self.slots.len() as u32);
         let mut digests = vec![Digest::default()];
         digests.extend(is_membership.then_some(Digest { exact: member, shape: 1, level: 0 }));
-        self.slots.push(VariableSlot { slot, owner, row, column, member, digests });
+        self.slots.push(VariableSlot { slot, owner, row, column, member, digests: Arc::new(digests) });
     }
 
     #[inline]
@@ -120,7 +123,7 @@ impl Variables {
                         Digest { exact: hash(slot.member ^ digest.exact), ..digest }
                     }
                 };
-                slot.digests.push(digest);
+                Arc::make_mut(&mut slot.digests).push(digest);
             }
         }
     }

@@ -191,6 +191,7 @@ impl StateSpace {
             bitmap_index: self.index_cache.index.as_ref(),
             needs_words: needs_words || rules.symmetry.is_some(),
             is_exploring: false,
+            has_other_threads: false,
             reached_goals,
         }
     }

@@ -179,9 +179,10 @@ impl Context<'_> {
         // trees it is 0, and the clock is read at every state.
         let interval = TREES_PER_CLOCK_READ >> (self.snapshot.rules.forest.trees.len() + 1).ilog2();
         // An inline run may take milliseconds.
-        if state as usize & interval.saturating_sub(1) == 0 || self.snapshot.rules.compiled.is_some() {
-            let is_late = self.limits.is_expired();
-            self.stop.fetch_or(is_late, Ordering::Relaxed);
+        let is_due = state as usize & interval.saturating_sub(1) == 0 || self.snapshot.rules.compiled.is_some();
+        // Any write, even of the same value, would take the flag from the caches of all other cores.
+        if is_due && self.limits.is_expired() {
+            self.stop.store(true, Ordering::Relaxed);
         }
         self.stop.load(Ordering::Relaxed)
     }

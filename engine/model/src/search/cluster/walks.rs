@@ -14,6 +14,7 @@
 use std::mem::take;
 
 use dscheck_util::hashing::FastSet;
+use dscheck_util::threads::for_each;
 use serde::{Deserialize, Serialize};
 
 use super::messages::Command;
@@ -47,6 +48,8 @@ impl WalkCommand {
             self.plans.into_iter().map(|plan| Walker::new(&self.walks, plan)).collect();
         // A walker that lacks a rule stays pending.
         session.run_round(&mut walkers)?;
+        let rules = session.space.read_rules();
+        for_each(walkers.iter_mut(), |walker| walker.examine(&rules.variables));
         let mut reply = WalkReply::default();
         reply.summary.states.level = self.level;
         for walker in walkers {
@@ -72,12 +75,13 @@ impl DistributedWalks {
     }
 
     /// Has the workers run some walks, and adds their counts to the summary. Leaves the deferred ones in
-    /// `plans`.
+    /// `plans`. The coordinator will run those, and others if it `has_carried_walks`.
     pub(crate) fn run(
         &mut self,
         session: &mut Session,
         walks: &RandomWalks,
         plans: &mut Vec<WalkPlan>,
+        has_carried_walks: bool,
         summary: &mut Summary,
     ) -> Result<(), SearchError> {
         session.space.sync(); // the workers get a layout with the rules
@@ -93,8 +97,8 @@ impl DistributedWalks {
             summary.merge(reply.summary);
         }
         plans.retain(|plan| deferred.contains(&plan.number));
-        // Running the deferred walks may add rules or reach goals, so the workers will need an update.
-        self.pool.is_up_to_date &= plans.is_empty();
+        // The coordinator's walks may add rules or reach goals, so the workers will need an update.
+        self.pool.is_up_to_date &= plans.is_empty() && !has_carried_walks;
         Ok(())
     }
 

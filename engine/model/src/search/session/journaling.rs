@@ -24,7 +24,7 @@ use crate::search::task::Queries;
 impl Session<'_> {
     /// Answers the queries and journals them. Returns whether the layout changed, so that the tasks must
     /// restart.
-    pub(super) fn answer_and_journal(&mut self, mut queries: Queries) -> Result<bool, SearchError> {
+    pub(crate) fn answer_and_journal(&mut self, mut queries: Queries) -> Result<bool, SearchError> {
         self.plan(&mut queries)?;
         let mut direct = std::mem::take(&mut queries.direct);
         self.query_rounds += 1;

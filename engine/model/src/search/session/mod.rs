@@ -162,26 +162,29 @@ impl<'h> Session<'h> {
 
     /// Runs the tasks until all are done, or all up to the first one that has found a violation.
     pub(crate) fn run_to_completion<T: Task>(&mut self, tasks: &mut [T]) -> Result<(), SearchError> {
-        loop {
-            self.run_round(tasks)?;
-            let mut queries = Queries::default();
-            for task in tasks.iter_mut() {
-                if task.has_queries() {
-                    queries.merge(task.take_queries());
-                }
-                if task.has_finding() {
-                    break;
-                }
-            }
-            if queries.is_empty() {
-                return Ok(());
-            }
+        while let Some(queries) = self.collect_queries(tasks)? {
             if self.answer_and_journal(queries)? {
                 tasks.iter_mut().for_each(Task::restart);
                 self.reset_expanders();
             }
             self.poll()?;
         }
+        Ok(())
+    }
+
+    /// Runs one round. Returns the queries of the tasks up to the first finding, if they have any.
+    pub(crate) fn collect_queries<T: Task>(&mut self, tasks: &mut [T]) -> Result<Option<Queries>, SearchError> {
+        self.run_round(tasks)?;
+        let mut queries = Queries::default();
+        for task in tasks.iter_mut() {
+            if task.has_queries() {
+                queries.merge(task.take_queries());
+            }
+            if task.has_finding() {
+                break;
+            }
+        }
+        Ok((!queries.is_empty()).then_some(queries))
     }
 
     /// Runs one round, in which every pending task advances as far as it can.
@@ -194,7 +197,7 @@ impl<'h> Session<'h> {
         let mut expanders = std::mem::take(&mut self.expanders);
         let checks_steps = self.refinement.is_some() || !self.space.affected.step_properties.is_empty();
         let mut snapshot = self.space.snapshot(&rules, &self.reached_goals, T::NEEDS_WORDS || checks_steps);
-        snapshot.is_exploring = T::IS_EXPLORING;
+        (snapshot.is_exploring, snapshot.has_other_threads) = (T::IS_EXPLORING, expanders.len() > 1);
         let stop = AtomicBool::new(false);
         let (limits, check_deadlock) = (self.options.limits, self.options.check_deadlock);
         let context = Context {
@@ -211,20 +214,25 @@ impl<'h> Session<'h> {
         let poll_until_failure = || {
             if outcome.is_ok() {
                 outcome = poll();
-                stop.fetch_or(outcome.is_err(), Ordering::Relaxed);
+                if outcome.is_err() {
+                    stop.store(true, Ordering::Relaxed);
+                }
             }
         };
-        // Each thread prepares its expander before its first task. Walks use only its cursor.
+        // Each thread has its expander, and the position of its last task. Walks use only the cursor.
         let is_walking = self.progress.walks.is_some();
-        let mut threads: Vec<_> = expanders.iter_mut().map(|expander| (expander, is_walking)).collect();
-        let advance = |(expander, is_prepared): &mut (&mut Expander, bool), task: &mut T| {
-            if !std::mem::replace(is_prepared, true) {
+        let mut threads: Vec<_> = expanders.iter_mut().map(|expander| (expander, None)).collect();
+        let advance = |(expander, last): &mut (&mut Expander, Option<usize>), (position, task): (_, &mut T)| {
+            if !is_walking && last.is_none() {
                 expander.add_new_trees(&snapshot);
+            }
+            // A successor may be left out only because an earlier task has it.
+            if last.replace(position).is_none_or(|last| last > position) {
                 expander.recent_roots.clear();
             }
             task.advance(&context, expander);
         };
-        for_each_with(&mut threads, pending.into_iter(), advance, poll_until_failure);
+        for_each_with(&mut threads, pending.into_iter().enumerate(), advance, poll_until_failure);
         self.expanders = expanders;
         // A task sets `stop` too if it sees the deadline pass. A last poll turns that into the error.
         if outcome.is_ok() && stop.load(Ordering::Relaxed) { poll() } else { outcome }

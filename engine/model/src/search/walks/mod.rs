@@ -1,10 +1,10 @@
 //! Random walks (simulation). They prove nothing, but reach deep states early, and store none.
 //!
-//! 1. `simulation` is the entry point. It runs the walks, and adds up their counts in a `summary`.
+//! 1. `simulation` is the entry point. It runs each `generation`, and adds up the counts in a `summary`.
 //! 2. `plan` may give a walk its start from the `corpus`: the path of an earlier walk to rare `features`.
 //!    Walks look those up in the `feature_cache`.
 //! 3. `walker` runs one walk: `scheduler` chooses its steps among the `candidates`, and `checks` evaluates
-//!    its properties. `path` is its record.
+//!    its properties. `path` is its record, and `trail` what its features are computed from.
 //! 4. `revivals` finds messages that regain an effect. `side_searches` gives some of them a corpus of their
 //!    own, whose walks `hold` the message back.
 //! 5. `subgraph` and `numbered_graph` check each liveness `property` on the states of a finished walk.
@@ -19,6 +19,7 @@ mod checks;
 mod corpus;
 mod feature_cache;
 mod features;
+mod generation;
 mod hold;
 mod numbered_graph;
 mod path;
@@ -31,6 +32,7 @@ mod side_searches;
 mod simulation;
 mod subgraph;
 mod summary;
+mod trail;
 mod walker;
 
 pub use plan::{RandomWalks, WalkPlan};

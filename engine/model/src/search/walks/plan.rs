@@ -102,6 +102,14 @@ pub struct WalkPlan {
 }
 
 impl WalkPlan {
+    /// Adapts an unfinished walk to the result of `SideSearches::update`.
+    pub(super) fn move_side_search(&mut self, new_positions: &[Option<usize>]) {
+        if let Some(position) = self.side_search {
+            self.side_search = new_positions[position];
+            self.extends_corpus &= self.side_search.is_some();
+        }
+    }
+
     /// Turns a walk from a root into one of the main search, which repeats that root without a few steps.
     fn shorten_root(&mut self, random: &mut Random) {
         self.side_search = None;
@@ -202,6 +210,10 @@ impl RandomWalks {
         // A long prefix gets a longer burst, so that repeating it takes only a share of the time.
         let known = plan.prefix.steps.len();
         plan.length = self.length.min(known + plan.script.len() + random.pick(&BURST_STEPS).max(known / 4));
+    }
+
+    pub(super) fn corpus(&self, side_search: Option<usize>) -> &Corpus {
+        side_search.map_or(&self.corpus, |position| &self.side_searches.all[position].corpus)
     }
 
     fn corpus_mut(&mut self, side_search: Option<usize>) -> &mut Corpus {

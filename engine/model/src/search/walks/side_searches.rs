@@ -212,11 +212,12 @@ impl SideSearches {
     }
 
     /// Selects the best roots of each suspect, one for each effect. A search goes on unless its effect has a
-    /// cheaper root now, or is no longer selected.
-    pub fn update(&mut self, rules: &RuleSet) {
+    /// cheaper root now, or is no longer selected. Returns the new position of each earlier search.
+    pub fn update(&mut self, rules: &RuleSet) -> Vec<Option<usize>> {
         let mut roots: Vec<&Root> = self.roots.values().collect();
         roots.sort_by_integer(|root| i64::from(root.rounds) << Cost::BITS | i64::from(root.cost));
-        let mut earlier = std::mem::take(&mut self.all);
+        let mut earlier: Vec<(usize, SideSearch)> = self.all.drain(..).enumerate().collect();
+        let mut new_positions = vec![None; earlier.len()];
         for root in roots {
             let usual = self.effects.get(&root.message.tree).filter(|usual| usual.lead >= MIN_LEAD);
             let Some(&UsualEffect { id: effect, .. }) = usual else { continue };
@@ -226,11 +227,14 @@ impl SideSearches {
             if is_full || siblings.any(|search| search.effect == effect) {
                 continue;
             }
-            let continued = earlier.iter().position(|search| {
+            let continued = earlier.iter().position(|(_, search)| {
                 search.suspect == suspect && search.effect == effect && search.root.cost <= root.cost
             });
-            self.all.push(match continued {
-                Some(position) => earlier.swap_remove(position),
+            self.all.push(match continued.map(|position| earlier.swap_remove(position)) {
+                Some((old_position, search)) => {
+                    new_positions[old_position] = Some(self.all.len());
+                    search
+                }
                 None => {
                     let (root, corpus) = (root.clone(), Corpus::default());
                     SideSearch { root, corpus, walks: 0, suspect, effect, weight: 0.0 }
@@ -238,6 +242,7 @@ impl SideSearches {
             });
         }
         self.weigh();
+        new_positions
     }
 
     /// Divides the revivals of each suspect among its searches.

@@ -13,16 +13,18 @@ use std::time::Duration;
 use dscheck_util::sorting::SharedSort;
 use dscheck_util::threads::for_each;
 
+use super::generation::{CarryLimit, RecentGenerations, run_rounds};
 use super::path::{Counterexample, Path, Violation};
 use super::plan::{RandomWalks, WalkPlan};
 use super::shrinking::shrink;
 use super::summary::{Summary, Work};
-use super::walker::Walker;
+use super::walker::{SuspendedWalker, Walker};
 use crate::expand::{Changes, Cursor};
 use crate::rules::RuleSet;
 use crate::search::cluster::DistributedWalks;
 use crate::search::report::{Report, Termination, TraceStep, WalkReport};
 use crate::search::session::{SearchError, Session};
+use crate::search::task::Task;
 
 /// After n walks, a generation has this many times the square root of n, within the following limits.
 const GENERATION_FACTOR: u64 = 6;
@@ -54,6 +56,8 @@ pub struct Simulation {
     cluster: Option<DistributedWalks>,
     /// The numbers of the walks so far.
     numbers: Range<u64>,
+    /// Those of them that are unfinished. There are none between two calls of `run`.
+    carried: Vec<SuspendedWalker>,
     summary: Summary,
     /// That of the queries of earlier sessions.
     earlier_work: u64,
@@ -79,8 +83,8 @@ impl RandomWalks {
 
 impl Simulation {
     pub fn new(walks: RandomWalks, first: u64, cluster: Option<DistributedWalks>) -> Simulation {
-        let (summary, earlier_work, goals, counterexample) = Default::default();
-        Simulation { walks, cluster, numbers: first..first, summary, earlier_work, goals, counterexample }
+        let (carried, summary, earlier_work, goals, counterexample) = Default::default();
+        Simulation { walks, cluster, numbers: first..first, carried, summary, earlier_work, goals, counterexample }
     }
 
     /// Runs walks up to a limit, or to the first generation with a violation. After `Termination::States`,
@@ -99,33 +103,50 @@ impl Simulation {
             Err(SearchError::Stop(stop)) => stop,
             Err(SearchError::Failure(error)) => return Err(error),
         };
+        self.carried.drain(..).for_each(|walker| walker.with(&self.walks).add_to(&mut self.summary));
         self.earlier_work += Work::of_queries(session);
         Ok(self.build_report(session, stop))
     }
 
     fn run_generations(&mut self, session: &mut Session, limits: &WalkLimits) -> Result<(), SearchError> {
+        let mut recent = RecentGenerations::default();
         while self.numbers.end < limits.end {
             let start = self.numbers.end;
             let size = self.size_generation(&session.space.read_rules(), start - self.numbers.start);
             self.numbers.end = limits.end.min(start + size);
-            self.run_generation(session, start..self.numbers.end)?;
-            let work = self.summary.work.total + self.earlier_work + Work::of_queries(session);
+            let (numbers, is_last) = (start..self.numbers.end, self.numbers.end == limits.end);
+            let carry = if is_last || !self.walks.is_guided { CarryLimit::default() } else { recent.add(&numbers) };
+            self.run_generation(session, numbers, carry)?;
+            let stop = if self.counterexample.is_some() { Ok(()) } else { self.check_limits(session, limits) };
+            if matches!(stop, Err(SearchError::Stop(Termination::States))) {
+                self.run_locally(session, Vec::new(), CarryLimit::default())?;
+                self.learn_from_walks(&session.space.read_rules());
+            }
+            let work = self.count_work(session);
             match &mut self.counterexample {
                 Some(counterexample) if self.walks.is_guided => {
                     return shrink(&self.walks, session, counterexample, work);
                 }
                 Some(_) => return Ok(()),
-                None => session.poll()?,
-            }
-            let (steps, states) = (self.summary.tally.transitions, self.summary.states.estimate());
-            if self.numbers.end < limits.end
-                && ((limits.should_stop)(steps, states, work as f64 / Work::SECOND as f64)?
-                    || estimate_cache_bytes(session) > limits.max_cache_bytes)
-            {
-                return Err(SearchError::Stop(Termination::States));
+                None => stop?,
             }
         }
         Ok(())
+    }
+
+    fn count_work(&self, session: &Session) -> u64 {
+        self.summary.work.total + self.earlier_work + Work::of_queries(session)
+    }
+
+    /// Fails if no further generation is to begin.
+    fn check_limits(&self, session: &mut Session, limits: &WalkLimits) -> Result<(), SearchError> {
+        session.poll()?;
+        let (steps, states) = (self.summary.tally.transitions, self.summary.states.estimate());
+        let work = self.count_work(session) as f64 / Work::SECOND as f64;
+        let is_over = self.numbers.end < limits.end
+            && ((limits.should_stop)(steps, states, work)?
+                || estimate_cache_bytes(session) > limits.max_cache_bytes);
+        if is_over { Err(SearchError::Stop(Termination::States)) } else { Ok(()) }
     }
 
     fn size_generation(&self, rules: &RuleSet, earlier_walks: u64) -> u64 {
@@ -139,18 +160,17 @@ impl Simulation {
         wanted.min(MAX_GENERATION_SIZE / walk_size as u64).max(MIN_GENERATION_WALKS)
     }
 
-    fn run_generation(&mut self, session: &mut Session, numbers: Range<u64>) -> Result<(), SearchError> {
+    fn run_generation(&mut self, session: &mut Session, numbers: Range<u64>, carry: CarryLimit) -> Result<(), SearchError> {
         let (size, work_before) = (numbers.end - numbers.start, self.summary.work);
         let rules = session.space.read_rules();
         let mut plans = numbers.map(|number| self.walks.plan(&rules, number)).collect();
         drop(rules);
         if let Some(cluster) = &mut self.cluster {
-            cluster.run(session, &self.walks, &mut plans, &mut self.summary)?;
+            cluster.run(session, &self.walks, &mut plans, !self.carried.is_empty(), &mut self.summary)?;
         }
-        self.run_locally(session, plans)?;
+        self.run_locally(session, plans, carry)?;
         let improvements = self.walks.corpus.improvements;
-        self.update_corpora();
-        self.update_side_searches(&session.space.read_rules());
+        self.learn_from_walks(&session.space.read_rules());
         self.walks.is_saturated = self.walks.corpus.improvements == improvements;
         self.walks.longest_walk = Some(self.summary.depth as usize);
         self.adapt_liveness_interval(work_before, size);
@@ -176,11 +196,14 @@ impl Simulation {
         });
     }
 
-    fn update_side_searches(&mut self, rules: &RuleSet) {
+    /// Gives the corpora and the side searches what the finished walks have found.
+    fn learn_from_walks(&mut self, rules: &RuleSet) {
+        self.update_corpora();
         let searches = &mut self.walks.side_searches;
         self.summary.clues.sort_by_integer(|clues| clues.walk as i64);
         self.summary.clues.drain(..).for_each(|clues| searches.add(rules, clues));
-        searches.update(rules);
+        let new_positions = searches.update(rules);
+        self.carried.iter_mut().for_each(|walker| walker.plan.move_side_search(&new_positions));
     }
 
     /// A check of liveness evaluates every step of many states, and can cost as much as a hundred walks.
@@ -193,10 +216,13 @@ impl Simulation {
         }
     }
 
-    /// Runs walks in this process. Their counts and violations are kept even if a limit stops them.
-    fn run_locally(&mut self, session: &mut Session, plans: Vec<WalkPlan>) -> Result<(), SearchError> {
-        let mut walkers: Vec<Walker> = plans.into_iter().map(|plan| Walker::new(&self.walks, plan)).collect();
-        let outcome = session.run_to_completion(&mut walkers);
+    /// Runs the carried walks and new ones in this process. Their counts and violations are kept even if a
+    /// limit stops them.
+    fn run_locally(&mut self, session: &mut Session, plans: Vec<WalkPlan>, carry: CarryLimit) -> Result<(), SearchError> {
+        let resumed = self.carried.drain(..).map(|walker| walker.with(&self.walks));
+        let mut walkers: Vec<Walker> =
+            resumed.chain(plans.into_iter().map(|plan| Walker::new(&self.walks, plan))).collect();
+        let outcome = run_rounds(session, &mut walkers, carry);
         let counterexamples = walkers.iter_mut().filter_map(|walker| walker.counterexample.take());
         self.counterexample = counterexamples.min_by_key(Counterexample::rank);
         for walker in walkers {
@@ -206,7 +232,11 @@ impl Simulation {
                     self.goals.push((goal, -1));
                 }
             }
-            walker.add_to(&mut self.summary);
+            if walker.is_pending() && outcome.is_ok() && self.counterexample.is_none() {
+                self.carried.push(walker.with(()));
+            } else {
+                walker.add_to(&mut self.summary);
+            }
         }
         self.update_progress(session);
         outcome

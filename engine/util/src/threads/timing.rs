@@ -1,0 +1,65 @@
+//! Measures how much of a process's CPU time more cores would divide.
+//!
+//! No number of threads makes a section shorter than its longest task. The CPU time of the other tasks is
+//! `parallel_time`, and so is that of waiting for another thread. All else that the process does is serial.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+static PARALLEL_NANOSECONDS: AtomicU64 = AtomicU64::new(0);
+
+/// Returns the parallel time of this process so far. A section with one thread counts too.
+pub fn parallel_time() -> Duration {
+    Duration::from_nanos(PARALLEL_NANOSECONDS.load(Ordering::Relaxed))
+}
+
+pub(super) fn add_parallel_time(time: Duration) {
+    PARALLEL_NANOSECONDS.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+}
+
+/// The CPU time of some tasks.
+#[derive(Clone, Copy, Default)]
+pub(super) struct TaskTimes {
+    total: Duration,
+    longest: Duration,
+}
+
+impl TaskTimes {
+    /// Calls `work` on each task.
+    pub fn measure<T>(tasks: impl Iterator<Item = T>, mut work: impl FnMut(T)) -> TaskTimes {
+        let (mut times, mut started) = (TaskTimes::default(), read_thread_clock());
+        for task in tasks {
+            work(task);
+            let ended = read_thread_clock();
+            times.add(TaskTimes { total: ended - started, longest: ended - started });
+            started = ended;
+        }
+        times
+    }
+
+    pub fn add(&mut self, other: TaskTimes) {
+        self.total += other.total;
+        self.longest = self.longest.max(other.longest);
+    }
+
+    /// Counts them as those of one section.
+    pub fn record(self) {
+        add_parallel_time(self.total - self.longest);
+    }
+}
+
+/// Returns the CPU time of this thread.
+#[cfg(unix)]
+pub(super) fn read_thread_clock() -> Duration {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: the pointer is to a valid `timespec`. A failure leaves it at zero.
+    unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &mut time) };
+    Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
+}
+
+/// Elsewhere, the wall clock stands in.
+#[cfg(not(unix))]
+pub(super) fn read_thread_clock() -> Duration {
+    static START: std::sync::LazyLock<std::time::Instant> = std::sync::LazyLock::new(std::time::Instant::now);
+    START.elapsed()
+}
