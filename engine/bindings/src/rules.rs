@@ -22,6 +22,7 @@ use dscheck_model::rules::{
     decode_member_label,
 };
 use dscheck_model::symmetry::{SwapImages, Symmetry};
+use dscheck_util::replicas::LoggedVec;
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
 
@@ -140,7 +141,7 @@ impl Rules {
     fn add_view(&self, slot: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("view", slot));
         check_id("slot", slot, rules.slots.len())?;
-        rules.views.push(View { slot, results: Vec::new() });
+        rules.views.push(View { slot, results: LoggedVec::default() });
         Ok(rules.views.len() as u32 - 1)
     }
 
@@ -186,7 +187,7 @@ impl Rules {
     fn add_operator(&self, slot: u32) -> PyResult<u32> {
         let mut rules = self.write_with_digest(("operator", slot));
         check_id("slot", slot, rules.slots.len())?;
-        rules.blind_updates.push(BlindUpdate { slot, table: Vec::new() });
+        rules.blind_updates.push(BlindUpdate { slot, table: LoggedVec::default() });
         Ok(rules.blind_updates.len() as u32 - 1)
     }
 
@@ -299,7 +300,7 @@ impl Rules {
     fn disable_symmetry(&self) {
         let mut rules = self.write_with_digest("no exchange");
         rules.symmetry = None;
-        for tree in &mut rules.forest.trees {
+        for tree in rules.forest.trees.rewrite() {
             if matches!(tree.kind, TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_)) {
                 // A tree of this kind is evaluated only if a leaf refers to it, and none refers to this one.
                 tree.kind = TreeKind::Continuation;

@@ -1,6 +1,7 @@
 //! Data structures, algorithms and resource limits that depend on neither models nor histories.
 //!
-//! * Containers and encodings: `bit_set`, `csr` (lists of rows), `varint`, `records` (an append-only file).
+//! * Containers and encodings: `bit_set`, `csr` (lists of rows), `varint`, `records` (an append-only file),
+//!   `replicas` (copies that follow their original).
 //! * Hash tables that number their keys: `dense_ids`, and `interner` with its `buckets`.
 //! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
 //! * Other algorithms: `hashing`, `random`, `sorting`, `shards`, `minimization` (of a violating input).
@@ -21,6 +22,7 @@ pub mod memory;
 pub mod minimization;
 pub mod random;
 pub mod records;
+pub mod replicas;
 pub mod shards;
 pub mod sorting;
 pub mod threads;

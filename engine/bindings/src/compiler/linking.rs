@@ -13,6 +13,7 @@ use dscheck_model::compiled::worker::{Ending, Worker};
 use dscheck_model::rules::{Leaf, Outcome};
 use dscheck_model::search::DirectCall;
 use dscheck_util::hashing::FastMap;
+use dscheck_util::replicas::LoggedMap;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PyString};
@@ -63,7 +64,7 @@ impl Link {
                 kind: kind.map_or(Ok(Kind::Scalar), |name| parse_kind(&name))?,
                 slot: cell.slots.first().copied().unwrap_or(0),
                 part_slots: cell.part_slots.clone(),
-                members: FastMap::default(),
+                members: LoggedMap::default(),
                 entries,
                 variable: cell.table.unwrap_or(number as u32),
                 has_positions: cell.has_positions,
@@ -116,8 +117,12 @@ impl Link {
             self.slots.push(PythonSlot { values: slot.values.clone_ref(py), is_shared: false });
         }
         if has_new_member {
-            let slots = self.converter.program.slots.iter_mut().zip(&state.slots);
-            slots.for_each(|(own, slot)| own.rank = slot.rank);
+            let slots = &mut self.converter.program.slots;
+            for (number, slot) in state.slots.iter().enumerate() {
+                if slots[number].rank != slot.rank {
+                    slots[number].rank = slot.rank;
+                }
+            }
         }
         Ok(())
     }
@@ -150,7 +155,7 @@ impl Link {
                 let entry =
                     linker.call_method1("prepare", (call.tree,)).and_then(|entry| import_entry(&entry));
                 let (entry, entries) = (self.catch(py, entry)?, &mut self.converter.program.entries);
-                entries.resize_with(entries.len().max(call.tree as usize + 1), || None);
+                entries.grow(call.tree as usize + 1, None);
                 entries[call.tree as usize] = Some(entry);
             }
             Question::Start => {
@@ -367,5 +372,5 @@ impl Link {
 fn import_entry(entry: &Bound<PyAny>) -> PyResult<Entry> {
     let (method, is_step, if_true, slots): (u32, bool, Option<u32>, Vec<u32>) = entry.extract()?;
     let returns = if is_step { Returns::Nothing } else { if_true.map_or(Returns::Pair, Returns::Bool) };
-    Ok(Entry { method, returns, slots, starts: FastMap::default() })
+    Ok(Entry { method, returns, slots, starts: LoggedMap::default() })
 }

@@ -219,7 +219,7 @@ impl Compiler {
             _ => (None, Vec::new()),
         };
         let program = &open(&mut self.link)?.converter.program;
-        facts.retain(|fact| !program.facts.contains(fact));
+        facts.retain(|fact| !program.facts.contains_key(fact));
         let stands_for_others = program.runs_inline && self.novelty.is_sampled && is_final;
         let is_new = self.compares_all || !facts.is_empty();
         let (_, method) = self.method(call.tree).expect("a tree that has run has a method");
@@ -278,7 +278,8 @@ impl Compiler {
         }
         let mut results = Vec::new();
         self.number_branches(py, call, (worker, &branches), &mut results)?;
-        open(&mut self.link)?.converter.program.facts.extend(facts);
+        let known = &mut open(&mut self.link)?.converter.program.facts;
+        facts.into_iter().for_each(|fact| known.insert(fact, ()));
         Ok(results == expected)
     }
 }

@@ -171,6 +171,7 @@ impl Op {
     }
 }
 
+#[derive(Clone)]
 pub struct Node {
     pub op: Op,
     pub argument: Value,
@@ -189,6 +190,7 @@ impl Node {
 
 /// Its frame has the position of the enclosing frame, the parameters, `*args`, `**keywords`, and the other
 /// locals.
+#[derive(Clone)]
 pub struct Function {
     /// Their names, which are unset if they are positional-only, and their defaults.
     pub parameters: Vec<(Value, Value)>,

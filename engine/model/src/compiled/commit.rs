@@ -46,7 +46,7 @@ impl Machine<'_> {
     /// Returns whether it is new.
     pub fn note_fact(&mut self, fact: Fact, first: u64, second: u64) -> bool {
         let fact = hash(hash(first.wrapping_add(fact as u64)) ^ second);
-        let is_new = !self.program.facts.contains(&fact);
+        let is_new = !self.program.facts.contains_key(&fact);
         self.run.facts.extend(is_new.then_some(fact));
         is_new
     }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use dscheck_util::hashing::{FastMap, FastSet, hash};
+use dscheck_util::hashing::hash;
+use dscheck_util::replicas::{LoggedMap, LoggedVec};
+use dscheck_util::replicate;
 use smallvec::SmallVec;
 
 use super::code::{Builtin, Function, Known, Name, Op};
@@ -49,6 +51,7 @@ pub enum Equality {
     Unknown,
 }
 
+#[derive(Clone)]
 pub struct Atom {
     pub equality: Equality,
     /// The atom of its class.
@@ -77,7 +80,7 @@ pub struct Atom {
 }
 
 /// A number for some texts. Most names in code are among a program's first texts, so the table is small.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct ByName(Vec<u32>);
 
 impl ByName {
@@ -139,7 +142,7 @@ pub enum Missing {
 }
 
 /// A variable, or an entry of a table.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Cell {
     pub form: Form,
     /// That of its object, unless the form is `Value`.
@@ -149,7 +152,7 @@ pub struct Cell {
     /// The slots of the parts of its split values.
     pub part_slots: Vec<u32>,
     /// The slots of a set or dict, by member.
-    pub members: FastMap<Value, u32>,
+    pub members: LoggedMap<Value, u32>,
     /// The keys and cells of a table.
     pub entries: Vec<(Value, u32)>,
     /// The cell of the whole variable.
@@ -161,7 +164,12 @@ pub struct Cell {
     pub missing: Missing,
 }
 
-#[derive(Default)]
+replicate!(Cell {
+    members;
+    whole form, kind, slot, part_slots, entries, variable, has_positions, keeps_order, is_sorted, missing
+});
+
+#[derive(Clone, Default)]
 pub struct Slot {
     pub cell: Option<u32>,
     /// If its value is split; see `shapes`.
@@ -171,11 +179,13 @@ pub struct Slot {
     pub member: Value,
     pub rank: u32,
     /// By number, as far as they are known. One that cannot be represented is unset.
-    pub values: Vec<Value>,
-    pub numbers: FastMap<Value, u32>,
+    pub values: LoggedVec<Value>,
+    pub numbers: LoggedMap<Value, u32>,
     /// For values whose order of keys the slot does not keep: the number that stands for each.
-    pub represented: FastMap<Value, u32>,
+    pub represented: LoggedMap<Value, u32>,
 }
+
+replicate!(Slot { values, numbers, represented; whole cell, shape, is_part, member, rank });
 
 /// What the method of a tree returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -187,6 +197,7 @@ pub enum Returns {
     Pair,
 }
 
+#[derive(Clone)]
 pub struct Entry {
     /// The number of the method, which its trees share.
     pub method: u32,
@@ -194,9 +205,12 @@ pub struct Entry {
     /// The slots that decide whether the method is called, and with which message.
     pub slots: Vec<u32>,
     /// By the numbers in those slots; `None` if the step is disabled.
-    pub starts: FastMap<SmallVec<[u32; 4]>, Option<Start>>,
+    pub starts: LoggedMap<SmallVec<[u32; 4]>, Option<Start>>,
 }
 
+replicate!(Entry { starts; whole method, returns, slots });
+
+#[derive(Clone)]
 pub struct Start {
     pub function: Value,
     pub arguments: Vec<Value>,
@@ -204,6 +218,7 @@ pub struct Start {
     pub received: Received,
 }
 
+#[derive(Clone)]
 pub enum Received {
     Nothing,
     Message(Value),
@@ -216,6 +231,7 @@ pub enum Received {
 }
 
 /// The messages among which a batch handler chooses.
+#[derive(Clone)]
 pub struct Inbox {
     pub node: Value,
     /// See `network`.
@@ -227,29 +243,35 @@ pub struct Inbox {
 #[derive(Default)]
 pub struct Program {
     pub store: Store,
-    texts: Vec<Arc<str>>,
-    text_ids: FastMap<Arc<str>, u32>,
-    pub atoms: Vec<Atom>,
+    texts: LoggedVec<Arc<str>>,
+    text_ids: LoggedMap<Arc<str>, u32>,
+    pub atoms: LoggedVec<Atom>,
     /// By `Known`.
     pub known: Vec<u32>,
-    pub functions: Vec<Function>,
-    pub members: Vec<Result<Member, Reason>>,
-    pub callouts: FastMap<Value, Result<Value, Reason>>,
+    pub functions: LoggedVec<Function>,
+    pub members: LoggedVec<Result<Member, Reason>>,
+    pub callouts: LoggedMap<Value, Result<Value, Reason>>,
     /// The effects on the network and the monitors, by a tuple of the taken messages, `None`, the sent ones,
     /// and the numbers of the events.
-    pub messages: FastMap<Value, Outcome>,
+    pub messages: LoggedMap<Value, Outcome>,
     /// False for a persistent network.
     pub removes_delivered: bool,
     /// The last ones are those of the network. They have the form of a dict, and no object.
-    pub cells: Vec<Cell>,
-    pub slots: Vec<Slot>,
+    pub cells: LoggedVec<Cell>,
+    pub slots: LoggedVec<Slot>,
     /// By tree.
-    pub entries: Vec<Option<Result<Entry, Reason>>>,
+    pub entries: LoggedVec<Option<Result<Entry, Reason>>>,
     /// Those of the runs that CPython has repeated.
-    pub facts: FastSet<u64>,
+    pub facts: LoggedMap<u64, ()>,
     /// Whether a search makes inline runs in new states. That pays only if few of them need a query anyway.
     pub runs_inline: bool,
 }
+
+replicate!(whole Atom, Function, Member);
+replicate!(Program {
+    store, texts, text_ids, atoms, functions, members, callouts, messages, cells, slots, entries, facts;
+    whole known, removes_delivered, runs_inline
+});
 
 impl Program {
     pub fn new() -> Program {

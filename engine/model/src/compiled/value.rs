@@ -2,7 +2,9 @@
 
 use std::hash::{Hash, Hasher};
 
-use dscheck_util::hashing::{FastMap, FxHasher, hash};
+use dscheck_util::hashing::{FxHasher, hash};
+use dscheck_util::replicas::{LoggedMap, LoggedVec};
+use dscheck_util::replicate;
 
 /// Values that are nested more deeply are left to CPython. The limit also ends the traversal of a cycle.
 pub const MAX_DEPTH: u32 = 24;
@@ -190,6 +192,7 @@ pub struct Summary {
     pub depth: u8,
 }
 
+#[derive(Clone)]
 struct Object {
     kind: Kind,
     /// The range of its items.
@@ -201,11 +204,14 @@ struct Object {
 /// Gives one number to each list of items. The members of a set must be sorted.
 #[derive(Default)]
 pub struct Store {
-    objects: Vec<Object>,
-    items: Vec<Value>,
+    objects: LoggedVec<Object>,
+    items: LoggedVec<Value>,
     /// By a digest. After a collision, the next digest is used.
-    index: FastMap<u32, u32>,
+    index: LoggedMap<u32, u32>,
 }
+
+replicate!(whole Object, Value);
+replicate!(Store { objects, items, index });
 
 impl Store {
     #[inline]
@@ -262,8 +268,8 @@ impl Store {
     }
 
     pub fn clear(&mut self) {
-        self.objects.clear();
-        self.items.clear();
+        self.objects.rewrite().clear();
+        self.items.rewrite().clear();
         self.index.clear();
     }
 

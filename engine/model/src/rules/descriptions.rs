@@ -4,6 +4,8 @@
 //! fairness of each tree, which Python supplies here. The delivery of a vote from s1 to s2 has s2 as its
 //! `actor`, and s1 as its `peer`.
 
+use dscheck_util::replicas::LoggedVec;
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 
 use crate::liveness::Fairness;
@@ -35,7 +37,7 @@ impl Signature {
 
 /// The propositions of one temporal formula that are about steps, such as "a timeout is enabled" or "the next
 /// step is a timeout". Each entry is a set of them, as a bit mask.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct StepPropositions {
     /// For each tree, the propositions that are true in a state in which it has a step.
     pub enabled: Vec<u64>,
@@ -46,13 +48,16 @@ pub struct StepPropositions {
 /// Tables that are indexed by tree. Python extends them as it adds trees, but only for guided walks.
 #[derive(Default, Serialize, Deserialize)]
 pub struct TreeDescriptions {
-    pub signatures: Vec<Signature>,
+    pub signatures: LoggedVec<Signature>,
     /// The highest node in them.
     pub nodes: u32,
-    pub fairness: Vec<Fairness>,
+    pub fairness: LoggedVec<Fairness>,
     /// One for each liveness property.
     pub propositions: Vec<StepPropositions>,
 }
+
+replicate!(whole Signature, Fairness);
+replicate!(TreeDescriptions { signatures, nodes, fairness; whole propositions });
 
 impl TreeDescriptions {
     /// Describes the next tree. `propositions` has an (enabled, taken) pair for each liveness property.

@@ -13,7 +13,9 @@
 use std::hash::Hasher;
 use std::sync::Arc;
 
-use dscheck_util::hashing::{FastMap, FxHasher, hash};
+use dscheck_util::hashing::{FxHasher, hash};
+use dscheck_util::replicas::{LoggedMap, LoggedVec};
+use dscheck_util::replicate;
 use dscheck_util::varint::{read_varint, write_varint};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -137,10 +139,12 @@ pub struct DirectTable {
     /// The states, each after its length, and a record for each call of `add`. A record has the position of
     /// the previous one with the same digest (or 0), that of its state, its number of results, and the
     /// results.
-    bytes: Vec<u8>,
+    bytes: LoggedVec<u8>,
     /// By the digest of a state: the position of the last record. No record is at 0, since a state is there.
-    last_records: FastMap<u64, usize>,
+    last_records: LoggedMap<u64, usize>,
 }
+
+replicate!(DirectTable { bytes, last_records; whole trees, is_direct });
 
 impl DirectTable {
     #[inline]
@@ -187,17 +191,18 @@ impl DirectTable {
         let digest = state.digest();
         let previous = self.last_records.get(&digest).copied().unwrap_or(0);
         let known = self.records(state, previous).next();
-        let bytes = &mut self.bytes;
-        let state_position = known.map_or(bytes.len(), |(position, _)| position);
+        let (start, mut added) = (self.bytes.len(), Vec::with_capacity(64 + state.0.len()));
+        let state_position = known.map_or(start, |(position, _)| position);
         if known.is_none() {
-            write_varint(bytes, state.0.len() as u64);
-            bytes.extend_from_slice(&state.0);
+            write_varint(&mut added, state.0.len() as u64);
+            added.extend_from_slice(&state.0);
         }
-        self.last_records.insert(digest, bytes.len());
-        [previous, state_position, results.len()]
-            .iter()
-            .for_each(|&number| write_varint(bytes, number as u64));
-        results.iter().for_each(|result| encode(result, bytes));
+        self.last_records.insert(digest, start + added.len());
+        for number in [previous, state_position, results.len()] {
+            write_varint(&mut added, number as u64);
+        }
+        results.iter().for_each(|result| encode(result, &mut added));
+        self.bytes.extend_from_slice(&added);
     }
 
     /// Decodes the results of a state. There are none if no tree was run on it.

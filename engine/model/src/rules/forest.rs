@@ -21,6 +21,8 @@
 //! 5. If they are 3 and 6, it ends at a gap. Python must then run the method on that state, and
 //! `Forest::learn` adds the new path.
 
+use dscheck_util::replicas::LoggedVec;
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 
 use super::members::{NO_MEMBER, decode_member_label, encode_member_label};
@@ -188,21 +190,24 @@ pub struct Tree {
 /// All decision trees, with their nodes in one table.
 #[derive(Serialize, Deserialize)]
 pub struct Forest {
-    pub trees: Vec<Tree>,
-    nodes: Vec<Node>,
-    children: Vec<NodeId>,
+    pub trees: LoggedVec<Tree>,
+    nodes: LoggedVec<Node>,
+    children: LoggedVec<NodeId>,
     /// The total of all trees.
     pub footprints: u64,
     pub restarts: u32,
 }
 
+replicate!(whole Tree, Node);
+replicate!(Forest { trees, nodes, children; whole footprints, restarts });
+
 impl Default for Forest {
     fn default() -> Self {
         // Node 0 is the shared "unknown" child, so a fresh table of children is a table of zeros.
         Forest {
-            trees: Vec::new(),
-            nodes: vec![Node::Unknown],
-            children: Vec::new(),
+            trees: LoggedVec::default(),
+            nodes: vec![Node::Unknown].into(),
+            children: LoggedVec::default(),
             footprints: 0,
             restarts: 0,
         }
@@ -230,7 +235,7 @@ impl Forest {
 
     /// Makes an invariant, and the check of its symmetry, hold in every state.
     pub fn retire(&mut self, retired: u32) {
-        for (number, tree) in (0..).zip(&mut self.trees) {
+        for (number, tree) in (0..).zip(self.trees.rewrite()) {
             if number == retired || tree.kind == TreeKind::PropertySymmetry(retired) {
                 self.nodes[tree.root as usize] = Node::Leaf(Leaf::Outcome(1));
                 tree.footprints = 1;
@@ -268,6 +273,15 @@ impl Forest {
     /// Returns all children, by pick or by value.
     pub(crate) fn choices(&self, children: Children) -> &[NodeId] {
         &self.children[children.start as usize..(children.start + children.len) as usize]
+    }
+
+    /// Returns whether no footprint has filled a gap since a walk has met it.
+    pub(crate) fn is_open(&self, gap: Gap) -> bool {
+        match self.node(gap.node) {
+            Node::Unknown => true,
+            Node::Leaf(_) => false,
+            _ => gap.value != u32::MAX && self.follow_entry(gap.node, gap.value) == 0,
+        }
     }
 
     /// Follows observations down from `from` to a leaf, a choice or a gap.
@@ -420,8 +434,10 @@ impl Forest {
         }
         let len = (value + 1).max(2 * children.len);
         let start = self.children.len() as u32;
-        self.children.extend_from_within(children.start as usize..(children.start + children.len) as usize);
-        self.children.resize((start + len) as usize, 0);
+        for position in children.start..children.start + children.len {
+            self.children.push(self.children[position as usize]);
+        }
+        self.children.grow((start + len) as usize, 0);
         Children { start, len }
     }
 

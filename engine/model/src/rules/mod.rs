@@ -50,14 +50,16 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, Hash};
 use std::sync::Arc;
 
-use dscheck_util::hashing::{FastMap, FxHasher, hash};
+use dscheck_util::hashing::{FxHasher, hash};
+use dscheck_util::replicas::{LoggedMap, LoggedVec, Replicate};
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use crate::compiled::program::Program;
 use crate::symmetry::Symmetry;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Slot {
     /// Its values are `0..size`.
     pub size: u32,
@@ -68,6 +70,8 @@ pub struct Slot {
     pub memberships: SmallVec<[Membership; 2]>,
 }
 
+replicate!(Slot { size, boolean; whole memberships, observers });
+
 /// The effect of a step: constant writes, and then blind updates in order.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outcome {
@@ -77,13 +81,17 @@ pub struct Outcome {
     pub blind_updates: Vec<u32>,
 }
 
+replicate!(whole Outcome);
+
 /// Outcomes in the order of their first use.
 #[derive(Default, Serialize, Deserialize)]
 pub struct UsedOutcomes {
-    pub order: Vec<u32>,
+    pub order: LoggedVec<u32>,
     #[serde(skip)]
-    is_member: Vec<bool>,
+    is_member: LoggedVec<bool>,
 }
+
+replicate!(UsedOutcomes { order, is_member });
 
 impl UsedOutcomes {
     pub fn contains(&self, outcome: u32) -> bool {
@@ -92,7 +100,7 @@ impl UsedOutcomes {
 
     fn add(&mut self, outcome: u32) {
         if !self.contains(outcome) {
-            self.is_member.resize(self.is_member.len().max(outcome as usize + 1), false);
+            self.is_member.grow(outcome as usize + 1, false);
             self.is_member[outcome as usize] = true;
             self.order.push(outcome);
         }
@@ -109,12 +117,12 @@ pub const NO_TREE: u32 = u32::MAX;
 /// needs.
 #[derive(Default, Serialize, Deserialize)]
 pub struct RuleSet {
-    pub slots: Vec<Slot>,
-    pub groups: Vec<Group>,
-    pub views: Vec<View>,
-    pub blind_updates: Vec<BlindUpdate>,
-    pub observations: Vec<Observation>,
-    pub outcomes: Vec<Outcome>,
+    pub slots: LoggedVec<Slot>,
+    pub groups: LoggedVec<Group>,
+    pub views: LoggedVec<View>,
+    pub blind_updates: LoggedVec<BlindUpdate>,
+    pub observations: LoggedVec<Observation>,
+    pub outcomes: LoggedVec<Outcome>,
     pub forest: Forest,
     pub direct: DirectTable,
     /// Set once the search runs compiled methods itself; see `expand::direct`.
@@ -129,7 +137,7 @@ pub struct RuleSet {
     observation_ids: HashMap<Observation, u32>,
     /// By a digest. After a collision, the next digest is used.
     #[serde(skip)]
-    outcome_ids: FastMap<u32, u32>,
+    outcome_ids: LoggedMap<u32, u32>,
     /// The outcomes of steps, which write this model's slots.
     pub step_outcomes: UsedOutcomes,
     /// The outcomes of refinement mappings, which write the slots of the abstract model. An outcome may be in
@@ -151,7 +159,22 @@ pub struct RuleSet {
     pub structure_digest: FxHasher,
 }
 
+replicate!(RuleSet {
+    slots, groups, views, blind_updates, observations, outcomes, forest, direct, descriptions, index,
+    variables, outcome_ids, step_outcomes;
+    skip compiled, independence, observation_ids, mapping_outcomes, changed_slots, growth_count, symmetry, digests,
+    structure_digest
+});
+
 impl RuleSet {
+    /// Brings a replica up to date in all that random walks read.
+    pub(crate) fn replicate_for_walks(&self, replica: &mut RuleSet) {
+        self.update_replica(replica);
+        let Some(program) = &self.compiled else { return replica.compiled = None };
+        let copy = Arc::get_mut(replica.compiled.get_or_insert_default()).expect("a replica is not shared");
+        program.update_replica(copy);
+    }
+
     pub fn add_slot(&mut self, boolean: bool) -> u32 {
         self.slots.push(Slot { size: 1, boolean, observers: Vec::new(), memberships: SmallVec::new() });
         self.growth_count += 1;
@@ -474,7 +497,7 @@ impl RuleSet {
                     return;
                 }
                 observers.push(tree);
-                for slot in self.groups[group as usize].slots.clone() {
+                for slot in self.groups[group as usize].slots.to_vec() {
                     self.add_observer(slot, tree);
                 }
             }

@@ -12,6 +12,8 @@
 //! s.acks.add(1)         a BlindUpdate, which increments the counter and observes nothing
 //! ```
 
+use dscheck_util::replicas::LoggedVec;
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 
 /// A table entry that Python has not filled yet.
@@ -34,16 +36,20 @@ pub enum Observation {
     Next { group: u32, after: u32 },
 }
 
+replicate!(whole Observation);
+
 /// A growing, ordered list of slots that encodes a set. Each slot stands for one element, which is a member
 /// unless the slot holds 0.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Group {
-    pub slots: Vec<u32>,
+    pub slots: LoggedVec<u32>,
     /// The trees that observe the group.
     pub observers: Vec<u32>,
     /// For member choices: the place of each of the first slots in the order of iteration.
     pub ranks: Vec<u32>,
 }
+
+replicate!(Group { slots; whole observers, ranks });
 
 /// A group that a slot belongs to, and its position there, from 1.
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -53,26 +59,28 @@ pub struct Membership {
 }
 
 /// A function of one slot's value, as a table. It is unrelated to a model's `@view`.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct View {
     pub slot: u32,
     /// Indexed by the slot's value.
-    pub results: Vec<u32>,
+    pub results: LoggedVec<u32>,
 }
 
+replicate!(View { slot, results });
+
 /// A blind update: a function applied to one slot without observing its value, as a table filled on demand.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct BlindUpdate {
     pub slot: u32,
     /// The new value for each old one, or `UNDEFINED`.
-    pub table: Vec<u32>,
+    pub table: LoggedVec<u32>,
 }
+
+replicate!(BlindUpdate { slot, table });
 
 impl BlindUpdate {
     pub(crate) fn define(&mut self, before: u32, after: u32) {
-        if self.table.len() <= before as usize {
-            self.table.resize(before as usize + 1, UNDEFINED);
-        }
+        self.table.grow(before as usize + 1, UNDEFINED);
         self.table[before as usize] = after;
     }
 

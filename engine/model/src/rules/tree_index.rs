@@ -3,6 +3,8 @@
 //! A model may have thousands of deliveries, but few messages in flight. Each delivery has a *guard*: a slot
 //! whose value 0 disables it. So a walk finds the possible steps from the slots of its state that are not 0.
 
+use dscheck_util::replicas::LoggedVec;
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -13,7 +15,7 @@ pub struct TreeIndex {
     /// The steps without a guard, such as actions.
     pub unguarded: Vec<u32>,
     /// The other steps, by their guard.
-    guarded: Vec<SmallVec<[u32; 4]>>,
+    guarded: LoggedVec<GuardedTrees>,
     /// The functions of one state.
     pub predicates: Vec<u32>,
     pub step_properties: Vec<u32>,
@@ -21,9 +23,15 @@ pub struct TreeIndex {
     len: u32,
 }
 
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct GuardedTrees(SmallVec<[u32; 4]>);
+
+replicate!(whole GuardedTrees);
+replicate!(TreeIndex { guarded, len; whole unguarded, predicates, step_properties });
+
 impl TreeIndex {
     pub(crate) fn guarded_by(&self, slot: u32) -> &[u32] {
-        self.guarded.get(slot as usize).map_or(&[], |trees| trees)
+        self.guarded.get(slot as usize).map_or(&[], |trees| &trees.0)
     }
 }
 
@@ -35,8 +43,8 @@ impl RuleSet {
             match (self.forest.trees[tree as usize].kind, guard) {
                 (TreeKind::Step, None) => index.unguarded.push(tree),
                 (TreeKind::Step, Some(slot)) => {
-                    index.guarded.resize_with(self.slots.len(), SmallVec::new);
-                    index.guarded[slot as usize].push(tree);
+                    index.guarded.grow(self.slots.len(), GuardedTrees::default());
+                    index.guarded[slot as usize].0.push(tree);
                 }
                 (TreeKind::StepProperty, _) => index.step_properties.push(tree),
                 (TreeKind::Continuation | TreeKind::View | TreeKind::Local(_), _) => {}

@@ -10,9 +10,9 @@
 //! variable. In the `Digest` of a value, nodes have no names, so that states which differ only in those have
 //! the same features. Messages are not in the table.
 
-use std::sync::Arc;
-
 use dscheck_util::hashing::hash;
+use dscheck_util::replicas::LoggedVec;
+use dscheck_util::replicate;
 use serde::{Deserialize, Serialize};
 
 use crate::compiled::program::Program;
@@ -63,8 +63,11 @@ pub struct VariableSlot {
     /// Identifies the member or key that the slot is for.
     member: u64,
     /// By value, as far as they are known.
-    digests: Arc<Vec<Digest>>,
+    digests: LoggedVec<Digest>,
 }
+
+replicate!(whole Digest);
+replicate!(VariableSlot { digests; whole slot, owner, row, column, member });
 
 impl VariableSlot {
     /// The engine knows only the values that compiled runs have used, so any other counts as different from
@@ -79,28 +82,29 @@ impl VariableSlot {
     }
 }
 
-/// A clone shares the digests until they grow.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Variables {
-    slots: Vec<VariableSlot>,
+    slots: LoggedVec<VariableSlot>,
     /// By slot: its position in `slots`.
-    positions: Vec<Option<u32>>,
+    positions: LoggedVec<Option<u32>>,
     pub rows: usize,
     pub columns: usize,
     /// By column: a bit for each row that has this variable.
     pub rows_of: [u32; MAX_COLUMNS],
 }
 
+replicate!(Variables { slots, positions; whole rows, columns, rows_of });
+
 impl Variables {
     pub fn add_slot(&mut self, slot: u32, owner: u32, column: usize, member: u64, is_membership: bool) {
         let (row, column, member) = (owner as usize % MAX_ROWS, column % MAX_COLUMNS, hash(member));
         (self.rows, self.columns) = (self.rows.max(row + 1), self.columns.max(column + 1));
         self.rows_of[column] |= 1 << row;
-        self.positions.resize(self.positions.len().max(slot as usize + 1), None);
+        self.positions.grow(slot as usize + 1, None);
         self.positions[slot as usize] = Some(self.slots.len() as u32);
         let mut digests = vec![Digest::default()];
         digests.extend(is_membership.then_some(Digest { exact: member, shape: 1, level: 0 }));
-        self.slots.push(VariableSlot { slot, owner, row, column, member, digests: Arc::new(digests) });
+        self.slots.push(VariableSlot { slot, owner, row, column, member, digests: digests.into() });
     }
 
     #[inline]
@@ -113,9 +117,10 @@ impl Variables {
     }
 
     pub(crate) fn digest_new_values(&mut self, program: &Program) {
-        for slot in &mut self.slots {
-            let Some(known) = program.slots.get(slot.slot as usize) else { continue };
-            for number in slot.digests.len()..known.values.len().min(MAX_DIGESTS) {
+        for position in 0..self.slots.len() {
+            let Some(known) = program.slots.get(self.slots[position].slot as usize) else { continue };
+            for number in self.slots[position].digests.len()..known.values.len().min(MAX_DIGESTS) {
+                let slot = &mut self.slots[position];
                 let digest = match known.values[number] {
                     Value::UNSET => slot.digest(number as u32),
                     value => {
@@ -123,7 +128,7 @@ impl Variables {
                         Digest { exact: hash(slot.member ^ digest.exact), ..digest }
                     }
                 };
-                Arc::make_mut(&mut slot.digests).push(digest);
+                slot.digests.push(digest);
             }
         }
     }

@@ -14,7 +14,7 @@ use dscheck_util::records::Record;
 use super::session::{SearchError, Session};
 use super::task::Queries;
 use crate::expand::DirectRequest;
-use crate::rules::{DirectResult, Leaf, Picks, StateKey, TreeKind};
+use crate::rules::{DirectResult, DirectTable, Leaf, Picks, StateKey, TreeKind};
 
 /// The number of runs that Python makes between two checks of the limits and signals.
 const RUNS_PER_POLL: usize = 2048;
@@ -97,6 +97,14 @@ impl DirectQueries {
     pub fn merge(&mut self, mut later: DirectQueries) {
         self.run_count += later.run_count;
         self.queries.append(&mut later.queries);
+    }
+
+    pub fn drop_answered(&mut self, table: &DirectTable) {
+        for query in &mut self.queries {
+            let known = table.load(query.state.clone());
+            query.trees.retain(|&tree| known.get(tree, None).is_empty());
+            query.steps.retain(|&(outcome, tree, _)| known.get(tree, Some(outcome)).is_empty());
+        }
     }
 
     fn deduplicate(&mut self) {

@@ -141,6 +141,26 @@ impl Queries {
         self.seen_gaps = self.misses.iter().map(|miss| miss.gap).collect();
     }
 
+    /// Takes the queries of some tasks, up to the first that has a finding.
+    pub(crate) fn take_from(tasks: &mut [impl Task]) -> Queries {
+        let mut queries = Queries::default();
+        for task in tasks {
+            if task.has_queries() {
+                queries.merge(task.take_queries());
+            }
+            if task.has_finding() {
+                break;
+            }
+        }
+        queries
+    }
+
+    /// Drops the runs that Python has made since they were requested. The gaps must be those of a `Cursor`.
+    pub(crate) fn drop_answered(&mut self, rules: &RuleSet) {
+        self.misses.retain(|miss| rules.forest.is_open(miss.gap));
+        self.direct.drop_answered(&rules.direct);
+    }
+
     /// Appends the queries of a later task.
     pub fn merge(&mut self, mut later: Queries) {
         self.add(&mut later.misses);
@@ -179,7 +199,8 @@ impl Context<'_> {
         // trees it is 0, and the clock is read at every state.
         let interval = TREES_PER_CLOCK_READ >> (self.snapshot.rules.forest.trees.len() + 1).ilog2();
         // An inline run may take milliseconds.
-        let is_due = state as usize & interval.saturating_sub(1) == 0 || self.snapshot.rules.compiled.is_some();
+        let is_due =
+            state as usize & interval.saturating_sub(1) == 0 || self.snapshot.rules.compiled.is_some();
         // Any write, even of the same value, would take the flag from the caches of all other cores.
         if is_due && self.limits.is_expired() {
             self.stop.store(true, Ordering::Relaxed);

@@ -4,7 +4,7 @@
 //! with_threads(8, || {
 //!     for_each(blocks.iter_mut(), expand);         a *section*: up to 8 threads share the blocks
 //!     ...                                          the caller alone; the 7 *helpers* wait
-//!     in_background_of(answer, walks, examine);    the caller answers, while the helpers examine
+//!     in_background_of(answer, .., walks, go_on);  the caller answers, while the helpers go on
 //! })
 //! ```
 //!
@@ -22,7 +22,7 @@ mod timing;
 pub use timing::parallel_time;
 
 use std::cell::Cell;
-use std::iter::from_fn;
+use std::iter::{from_fn, once};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use pool::{Pool, Priority};
@@ -51,7 +51,10 @@ pub fn for_each<T: Send>(tasks: impl Iterator<Item = T>, work: impl Fn(T) + Sync
 }
 
 /// Like `for_each`, and returns the results in the order of the tasks.
-pub fn map<T: Send, R: Send>(tasks: impl ExactSizeIterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+pub fn map<T: Send, R: Send>(
+    tasks: impl ExactSizeIterator<Item = T>,
+    work: impl Fn(T) -> R + Sync,
+) -> Vec<R> {
     let mut results: Vec<Option<R>> = (0..tasks.len()).map(|_| None).collect();
     for_each(tasks.zip(&mut results), |(task, result)| *result = Some(work(task)));
     results.into_iter().map(|result| result.expect("all tasks are done")).collect()
@@ -83,31 +86,28 @@ pub fn for_each_lazily<S: Send, T>(
     run_section(&mut states[..threads], |_| lock(&tasks).next(), work, || ());
 }
 
-/// Calls `foreground` on this thread. Meanwhile, helpers call `work` on the tasks, except while its sections
-/// need them. The tasks that are left then become a section.
-pub fn in_background_of<T: Send, R>(
+/// Calls `foreground` on this thread. Meanwhile, helpers call `work` on tasks from the iterator, except while
+/// its sections need them. `states` is as for `for_each_with`. The tasks that they have not begun are left.
+pub fn in_background_of<S: Send, T, R>(
     foreground: impl FnOnce() -> R,
-    tasks: impl ExactSizeIterator<Item = T> + Send,
-    work: impl Fn(T) + Sync,
+    states: &mut [S],
+    tasks: &mut (impl ExactSizeIterator<Item = T> + Send),
+    work: impl Fn(&mut S, T) + Sync,
 ) -> R {
-    let threads = thread_count().min(tasks.len() + 1);
-    let (tasks, times) = (Mutex::new(tasks), Mutex::new(TaskTimes::default()));
-    let take_task = |_| {
-        let task = lock(&tasks).next();
-        let (has_task, own_times) = (task.is_some(), TaskTimes::measure(task.into_iter(), &work));
-        lock(&times).add(own_times);
-        has_task
-    };
-    let (mut foreground, mut result) = (Some(foreground), None);
-    let mut own = || result = foreground.take().map(|foreground| foreground());
+    let threads = states.len().min(tasks.len() + 1);
     let helpers = RestorePool(POOL.take()).0.as_mut().map(|pool| pool.prepare(threads));
-    match helpers {
-        Some(helpers) if threads > 1 => helpers.run(Priority::Background, &take_task, &mut own),
-        _ => own(),
-    }
+    let Some(helpers) = helpers.filter(|_| threads > 1) else { return foreground() };
+    let states: Vec<Mutex<&mut S>> = states.iter_mut().map(Mutex::new).collect();
+    let (tasks, times) = (Mutex::new(tasks), Mutex::new(TaskTimes::default()));
+    let take_task = |thread: usize| {
+        let Some(task) = lock(&tasks).next() else { return false };
+        let own_times = TaskTimes::measure(once(task), |task| work(&mut lock(&states[thread]), task));
+        lock(&times).add(own_times);
+        true
+    };
+    let result = helpers.run(Priority::Background, &take_task, foreground);
     lock(&times).record();
-    for_each(&mut *lock(&tasks), &work);
-    result.expect("the foreground has run")
+    result
 }
 
 /// Runs a thread for each state. `claim` returns the next task of a thread, given its number.
@@ -134,7 +134,7 @@ fn run_section<S: Send, T>(
     let mut own = || take_tasks(0, &mut poll);
     let mut pool = RestorePool(POOL.take());
     match &mut pool.0 {
-        Some(pool) if states.len() > 1 => pool.prepare(states.len()).run(Priority::Section, &help, &mut own),
+        Some(pool) if states.len() > 1 => pool.prepare(states.len()).run(Priority::Section, &help, own),
         _ => own(),
     }
     lock(&times).record();
@@ -179,32 +179,33 @@ mod tests {
     #[test]
     fn background_tasks_run_beside_the_caller_and_its_sections() {
         with_threads(3, || {
-            let (in_background, in_section, sum) = (Barrier::new(2), Barrier::new(2), AtomicU64::new(0));
+            let (in_background, in_section) = (Barrier::new(2), Barrier::new(2));
             let foreground = || {
                 in_background.wait();
                 for_each(0..2, |_| _ = in_section.wait());
                 in_background.wait();
                 "result"
             };
-            let work = |task| {
-                (0..2).filter(|_| task == 0).for_each(|_| _ = in_background.wait());
-                sum.fetch_add(task, Ordering::Relaxed);
-            };
-            assert_eq!(in_background_of(foreground, 0..100, work), "result");
-            assert_eq!(sum.into_inner(), 4950);
+            let work =
+                |(): &mut (), task| (0..2).filter(|_| task == 0).for_each(|_| _ = in_background.wait());
+            assert_eq!(in_background_of(foreground, &mut [(); 3], &mut (0..100), work), "result");
         });
     }
 
     #[test]
-    fn background_tasks_are_done_once_with_any_number_of_threads() {
+    fn each_background_task_is_done_once_or_left() {
         for threads in [1, 2, 16] {
             with_threads(threads, || {
-                for count in (0..500).map(|round| round % 40) {
-                    let mut runs = vec![[0; 2]; count];
-                    let (outer, inner): (Vec<_>, Vec<_>) = runs.iter_mut().map(|[a, b]| (a, b)).unzip();
-                    let nested = || in_background_of(|| (), inner.into_iter(), |runs| *runs += 1);
-                    in_background_of(nested, outer.into_iter(), |runs| *runs += 1);
-                    assert_eq!(runs, vec![[1; 2]; count]);
+                for count in (0..1000).map(|round| round % 40) {
+                    let (mut outer, mut inner, mut taken) =
+                        (0..count, count..2 * count, vec![Vec::new(); 32]);
+                    let (outer_taken, inner_taken) = taken.split_at_mut(16);
+                    let nested =
+                        || in_background_of(std::thread::yield_now, inner_taken, &mut inner, Vec::push);
+                    in_background_of(nested, outer_taken, &mut outer, Vec::push);
+                    let mut all = Vec::from_iter(taken.concat().into_iter().chain(outer).chain(inner));
+                    all.sort_unstable();
+                    assert_eq!(all, Vec::from_iter(0..2 * count));
                 }
             });
         }

@@ -4,7 +4,7 @@
 //! by one.
 
 use std::any::Any;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -107,7 +107,7 @@ impl Helpers {
     /// Offers `job` to the helpers while this thread runs `own`, and then waits for those that have begun it.
     /// So a helper that gets no core delays nothing, and the caller must do what the helpers have left. They
     /// get nothing if another job of this priority is running.
-    pub fn run(self, priority: Priority, job: Job, own: &mut dyn FnMut()) {
+    pub fn run<R>(self, priority: Priority, job: Job, own: impl FnOnce() -> R) -> R {
         let shared = &*self.shared;
         let mut board = lock(&shared.board);
         let offer = &mut board.offers[priority as usize];
@@ -127,10 +127,9 @@ impl Helpers {
         while board.offers[priority as usize].working > 0 {
             board = shared.wait(&shared.is_idle, board);
         }
-        if let Some(panic) = board.offers[priority as usize].panic.take().or(outcome.err()) {
-            drop(board);
-            std::panic::resume_unwind(panic);
-        }
+        let outcome = board.offers[priority as usize].panic.take().map_or(outcome, Err);
+        drop(board);
+        outcome.unwrap_or_else(|panic| resume_unwind(panic))
     }
 }
 

@@ -14,7 +14,6 @@
 use std::mem::take;
 
 use dscheck_util::hashing::FastSet;
-use dscheck_util::threads::for_each;
 use serde::{Deserialize, Serialize};
 
 use super::messages::Command;
@@ -48,8 +47,6 @@ impl WalkCommand {
             self.plans.into_iter().map(|plan| Walker::new(&self.walks, plan)).collect();
         // A walker that lacks a rule stays pending.
         session.run_round(&mut walkers)?;
-        let rules = session.space.read_rules();
-        for_each(walkers.iter_mut(), |walker| walker.examine(&rules.variables));
         let mut reply = WalkReply::default();
         reply.summary.states.level = self.level;
         for walker in walkers {

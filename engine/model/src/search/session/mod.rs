@@ -13,9 +13,11 @@
 //!
 //! * `host`: the callbacks into Python.
 //! * `journaling`: records the queries, and repeats them on a resume.
+//! * `overlap`: a round of walks during step 3.
 
 mod host;
 mod journaling;
+mod overlap;
 
 pub use host::{Host, ModelRole, Progress};
 
@@ -85,7 +87,38 @@ pub struct Session<'h> {
     unreported_error: Option<String>,
     /// One for each thread.
     expanders: Vec<Expander>,
+    /// A space without states, whose rules are a replica.
+    replica: Option<StateSpace>,
     poller: Poller,
+}
+
+/// The parts of a session that check for limits and signals during a round.
+struct Polling<'a> {
+    poller: &'a mut Poller,
+    host: &'a dyn Host,
+    progress: &'a Progress,
+}
+
+impl Polling<'_> {
+    /// Like `for_each_with`. After a failed poll, `Context::stop` makes all tasks return early.
+    fn run_section<S: Send, T: Send>(
+        self,
+        context: &Context,
+        states: &mut [S],
+        tasks: impl Iterator<Item = T>,
+        work: impl Fn(&mut S, T) + Sync,
+    ) -> Result<(), SearchError> {
+        let mut poll =
+            || if self.poller.poll(&context.limits)? { self.host.poll(self.progress) } else { Ok(()) };
+        let mut outcome = Ok(());
+        for_each_with(states, tasks, work, || {
+            if outcome.is_ok() {
+                outcome = poll().inspect_err(|_| context.stop.store(true, Ordering::Relaxed));
+            }
+        });
+        // A task sets `stop` too if it sees the deadline pass. A last poll turns that into the error.
+        if outcome.is_ok() && context.stop.load(Ordering::Relaxed) { poll() } else { outcome }
+    }
 }
 
 impl<'h> Session<'h> {
@@ -111,6 +144,7 @@ impl<'h> Session<'h> {
             journal_error: None,
             unreported_error: None,
             expanders: (0..workers.max(1)).map(|_| Expander::default()).collect(),
+            replica: None,
             poller: Poller::new(POLL_INTERVAL),
         };
         session.sync();
@@ -162,29 +196,18 @@ impl<'h> Session<'h> {
 
     /// Runs the tasks until all are done, or all up to the first one that has found a violation.
     pub(crate) fn run_to_completion<T: Task>(&mut self, tasks: &mut [T]) -> Result<(), SearchError> {
-        while let Some(queries) = self.collect_queries(tasks)? {
+        loop {
+            self.run_round(tasks)?;
+            let queries = Queries::take_from(tasks);
+            if queries.is_empty() {
+                return Ok(());
+            }
             if self.answer_and_journal(queries)? {
                 tasks.iter_mut().for_each(Task::restart);
                 self.reset_expanders();
             }
             self.poll()?;
         }
-        Ok(())
-    }
-
-    /// Runs one round. Returns the queries of the tasks up to the first finding, if they have any.
-    pub(crate) fn collect_queries<T: Task>(&mut self, tasks: &mut [T]) -> Result<Option<Queries>, SearchError> {
-        self.run_round(tasks)?;
-        let mut queries = Queries::default();
-        for task in tasks.iter_mut() {
-            if task.has_queries() {
-                queries.merge(task.take_queries());
-            }
-            if task.has_finding() {
-                break;
-            }
-        }
-        Ok((!queries.is_empty()).then_some(queries))
     }
 
     /// Runs one round, in which every pending task advances as far as it can.
@@ -208,21 +231,11 @@ impl<'h> Session<'h> {
             check_deadlock,
         };
         let pending: Vec<&mut T> = tasks.iter_mut().filter(|task| task.is_pending()).collect();
-        let mut poll = || if self.poller.poll(&limits)? { self.host.poll(&self.progress) } else { Ok(()) };
-        let mut outcome = Ok(());
-        // After a failed poll, `stop` makes all tasks return early.
-        let poll_until_failure = || {
-            if outcome.is_ok() {
-                outcome = poll();
-                if outcome.is_err() {
-                    stop.store(true, Ordering::Relaxed);
-                }
-            }
-        };
         // Each thread has its expander, and the position of its last task. Walks use only the cursor.
         let is_walking = self.progress.walks.is_some();
         let mut threads: Vec<_> = expanders.iter_mut().map(|expander| (expander, None)).collect();
-        let advance = |(expander, last): &mut (&mut Expander, Option<usize>), (position, task): (_, &mut T)| {
+        let advance = |(expander, last): &mut (&mut Expander, Option<usize>),
+                       (position, task): (_, &mut T)| {
             if !is_walking && last.is_none() {
                 expander.add_new_trees(&snapshot);
             }
@@ -232,10 +245,10 @@ impl<'h> Session<'h> {
             }
             task.advance(&context, expander);
         };
-        for_each_with(&mut threads, pending.into_iter().enumerate(), advance, poll_until_failure);
+        let polling = Polling { poller: &mut self.poller, host: self.host, progress: &self.progress };
+        let outcome = polling.run_section(&context, &mut threads, pending.into_iter().enumerate(), advance);
         self.expanders = expanders;
-        // A task sets `stop` too if it sees the deadline pass. A last poll turns that into the error.
-        if outcome.is_ok() && stop.load(Ordering::Relaxed) { poll() } else { outcome }
+        outcome
     }
 
     /// Has Python answer the queries. Returns whether a layout changed.

@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 
 use super::feature_cache::{Cost, FeatureCache, FeatureId};
 use super::features::{FAMILIES, Family, FeatureExtractor, ProjectionId};
-use super::path::Path;
+use super::path::{Path, WalkStep};
 use super::plan::WalkPlan;
-use super::trail::Trail;
-use crate::rules::{Signature, Variables};
+use crate::expand::Change;
+use crate::rules::{RuleSet, Signature};
 
 /// The most features of a projection, and of one of the family `Values`.
 const MAX_FEATURES: usize = 4096;
@@ -111,22 +111,25 @@ pub fn cost_of(signature: Signature) -> Cost {
 }
 
 impl Corpus {
-    /// Compares the features of a walk with the corpus.
-    pub(super) fn examine(
+    /// Compares the features of some steps of a walk with the corpus. `changes` has those of each step, and
+    /// `is_examined` selects steps by their number.
+    pub(super) fn examine<'a>(
         &self,
-        variables: &Variables,
+        rules: &RuleSet,
         initial: &[(u32, u32)],
-        plan: &WalkPlan,
-        trail: &Trail,
+        (plan, path): (&WalkPlan, &Path),
+        changes: impl Iterator<Item = &'a [Change]>,
+        is_examined: impl Fn(usize, &WalkStep) -> bool,
     ) -> Option<Discovery> {
-        let mut extractor = FeatureExtractor::new(variables, initial);
+        let mut extractor = FeatureExtractor::new(&rules.variables, initial);
         let (mut visits, mut cost) = (Vec::new(), Cost::MIN);
         let mut seen = Vec::with_capacity(RESERVED_FEATURES);
         let max_weight = 1_u32 << hash(plan.number).trailing_zeros().min(u32::BITS - 1);
-        for (depth, (signature, has_features, changes)) in (1..).zip(trail.iter()) {
+        for ((depth, step), changes) in (1..).zip(&path.steps).zip(changes) {
+            let signature = rules.descriptions.signature(step.tree);
             extractor.add_step(signature, changes);
             cost = cost.saturating_add(cost_of(signature));
-            if !has_features {
+            if !is_examined(depth as usize, step) {
                 continue;
             }
             extractor.for_each(|projection, feature| {
@@ -143,7 +146,7 @@ impl Corpus {
                 }
             }
         }
-        let path = trail.path.prefix(visits.last()?.depth as usize);
+        let path = path.prefix(visits.last()?.depth as usize);
         Some(Discovery { walk: plan.number, side_search: plan.side_search, path, visits })
     }
 

@@ -1,44 +1,39 @@
 //! The rounds of one generation of walks.
 //!
-//! While Python answers the queries of a round, the other threads examine the walks that have ended in it.
-//!
-//! A few walks need many times as many rounds as the others, and in those only one thread would have work. So
-//! a large generation *carries* them over into the next ones:
+//! A large generation has two *halves*, the walks with even and with odd numbers. While Python answers the
+//! queries of one, the other goes on:
 //!
 //! ```text
-//! round               1     2     3    4   | 1
-//! walks that run    800   390   210  130   | 90 + 820
+//! threads    even   odd    even   odd
+//! Python            even   odd    even   odd
 //! ```
+//!
+//! A few walks need many times as many rounds as the others, and in those only one thread would have work. So
+//! a large generation also *carries* them over into the next ones.
+//!
+//! All this depends only on counts. The first rounds of both halves see the rules from the start of the
+//! generation, as do the workers of a cluster.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use dscheck_util::threads::in_background_of;
-
 use super::walker::Walker;
 use crate::search::session::{SearchError, Session};
-use crate::search::task::Task;
+use crate::search::task::{Queries, Task};
 
-/// A generation carries over at most one in this many of its walks, and none if it has fewer than the minimum.
+/// The walks of a large generation, at least.
+const MIN_LARGE_WALKS: u64 = 128;
+/// It carries over at most one in this many.
 const CARRIED_SHARE: u64 = 8;
-const MIN_CARRYING_WALKS: u64 = 128;
 /// A walk ends at the latest in this many generations after its own.
 const MAX_DELAY: usize = 3;
 
-/// Which walks a generation may leave unfinished. The default is none.
-#[derive(Clone, Copy, Default)]
-pub struct CarryLimit {
-    count: usize,
-    min_number: u64,
-}
-
-impl CarryLimit {
-    fn allows(self, walkers: &[Walker]) -> bool {
-        let mut pending = walkers.iter().filter(|walker| walker.is_pending());
-        pending.clone().count() <= self.count
-            && pending.all(|walker| walker.plan.number >= self.min_number)
-            && !walkers.iter().any(Task::has_finding)
-    }
+/// How a large generation runs.
+#[derive(Clone, Copy)]
+pub struct Pipeline {
+    /// It may leave this many walks unfinished, if they have at least this number.
+    max_carried: usize,
+    min_carried_number: u64,
 }
 
 /// The numbers of the first walks of the last `MAX_DELAY` generations.
@@ -46,30 +41,51 @@ impl CarryLimit {
 pub struct RecentGenerations(VecDeque<u64>);
 
 impl RecentGenerations {
-    /// Adds the generation with these walks, and returns its limit.
-    pub fn add(&mut self, numbers: &Range<u64>) -> CarryLimit {
+    /// Adds the generation with these walks. Returns `None` if it is small.
+    pub fn add(&mut self, numbers: &Range<u64>, is_last: bool) -> Option<Pipeline> {
         if self.0.len() == MAX_DELAY {
             self.0.pop_front();
         }
         self.0.push_back(numbers.start);
         let size = numbers.end - numbers.start;
-        let count = if size < MIN_CARRYING_WALKS { 0 } else { size / CARRIED_SHARE };
-        CarryLimit { count: count as usize, min_number: self.0[0] }
+        let max_carried = if is_last { 0 } else { (size / CARRIED_SHARE) as usize };
+        (size >= MIN_LARGE_WALKS).then_some(Pipeline { max_carried, min_carried_number: self.0[0] })
     }
 }
 
-/// Runs rounds until all walks up to the first violation have ended, or the others can be carried over.
-pub fn run_rounds(session: &mut Session, walkers: &mut [Walker], limit: CarryLimit) -> Result<(), SearchError> {
-    loop {
-        let queries = session.collect_queries(walkers)?;
-        let (is_last, variables) = (queries.is_none(), session.space.read_rules().variables.clone());
-        let ended: Vec<_> = walkers.iter_mut().filter(|walker| walker.needs_examination()).collect();
-        // Nothing that a walker keeps depends on a layout, so none has to restart.
-        let answer = || queries.map_or(Ok(false), |queries| session.answer_and_journal(queries));
-        in_background_of(answer, ended.into_iter(), |walker| walker.examine(&variables))?;
-        if is_last || limit.allows(walkers) {
-            return Ok(());
+impl Pipeline {
+    /// Runs rounds until the walks have ended, or can be carried over. After a violation, it ends once all
+    /// walks before that one have.
+    pub fn run(self, session: &mut Session, walkers: &mut [Walker]) -> Result<(), SearchError> {
+        if session.refinement.is_some() {
+            return session.run_to_completion(walkers);
         }
-        session.poll()?;
+        walkers.sort_by_cached_key(|walker| walker.plan.number % 2);
+        let middle = walkers.partition_point(|walker| walker.plan.number % 2 == 0);
+        let (halves, mut queries) = ([0..middle, middle..walkers.len()], Queries::default());
+        for round in 0.. {
+            let running = &mut walkers[halves[round % 2].clone()];
+            if queries.is_empty() {
+                session.run_round(running)?;
+            } else {
+                session.run_round_and_answer(running, queries)?;
+            }
+            queries = Queries::take_from(running);
+            queries.drop_answered(&session.space.read_rules());
+            if round > 0 && (walkers.iter().any(Task::has_finding) || self.can_end(walkers)) {
+                break;
+            }
+            session.poll()?;
+        }
+        if !queries.is_empty() {
+            session.answer_and_journal(queries)?;
+        }
+        if walkers.iter().any(Task::has_finding) { session.run_to_completion(walkers) } else { Ok(()) }
+    }
+
+    fn can_end(self, walkers: &[Walker]) -> bool {
+        let mut pending = walkers.iter().filter(|walker| walker.is_pending());
+        pending.clone().count() <= self.max_carried
+            && pending.all(|walker| walker.plan.number >= self.min_carried_number)
     }
 }

@@ -4,7 +4,7 @@
 //! 2. `plan` may give a walk its start from the `corpus`: the path of an earlier walk to rare `features`.
 //!    Walks look those up in the `feature_cache`.
 //! 3. `walker` runs one walk: `scheduler` chooses its steps among the `candidates`, and `checks` evaluates
-//!    its properties. `path` is its record, and `trail` what its features are computed from.
+//!    its properties. `path` is its record.
 //! 4. `revivals` finds messages that regain an effect. `side_searches` gives some of them a corpus of their
 //!    own, whose walks `hold` the message back.
 //! 5. `subgraph` and `numbered_graph` check each liveness `property` on the states of a finished walk.
@@ -32,7 +32,6 @@ mod side_searches;
 mod simulation;
 mod subgraph;
 mod summary;
-mod trail;
 mod walker;
 
 pub use plan::{RandomWalks, WalkPlan};

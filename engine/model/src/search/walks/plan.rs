@@ -212,10 +212,6 @@ impl RandomWalks {
         plan.length = self.length.min(known + plan.script.len() + random.pick(&BURST_STEPS).max(known / 4));
     }
 
-    pub(super) fn corpus(&self, side_search: Option<usize>) -> &Corpus {
-        side_search.map_or(&self.corpus, |position| &self.side_searches.all[position].corpus)
-    }
-
     fn corpus_mut(&mut self, side_search: Option<usize>) -> &mut Corpus {
         side_search.map_or(&mut self.corpus, |position| &mut self.side_searches.all[position].corpus)
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use dscheck_util::sorting::SharedSort;
 use dscheck_util::threads::for_each;
 
-use super::generation::{CarryLimit, RecentGenerations, run_rounds};
+use super::generation::{Pipeline, RecentGenerations};
 use super::path::{Counterexample, Path, Violation};
 use super::plan::{RandomWalks, WalkPlan};
 use super::shrinking::shrink;
@@ -84,7 +84,16 @@ impl RandomWalks {
 impl Simulation {
     pub fn new(walks: RandomWalks, first: u64, cluster: Option<DistributedWalks>) -> Simulation {
         let (carried, summary, earlier_work, goals, counterexample) = Default::default();
-        Simulation { walks, cluster, numbers: first..first, carried, summary, earlier_work, goals, counterexample }
+        Simulation {
+            walks,
+            cluster,
+            numbers: first..first,
+            carried,
+            summary,
+            earlier_work,
+            goals,
+            counterexample,
+        }
     }
 
     /// Runs walks up to a limit, or to the first generation with a violation. After `Termination::States`,
@@ -114,12 +123,13 @@ impl Simulation {
             let start = self.numbers.end;
             let size = self.size_generation(&session.space.read_rules(), start - self.numbers.start);
             self.numbers.end = limits.end.min(start + size);
-            let (numbers, is_last) = (start..self.numbers.end, self.numbers.end == limits.end);
-            let carry = if is_last || !self.walks.is_guided { CarryLimit::default() } else { recent.add(&numbers) };
-            self.run_generation(session, numbers, carry)?;
-            let stop = if self.counterexample.is_some() { Ok(()) } else { self.check_limits(session, limits) };
+            let numbers = start..self.numbers.end;
+            let pipeline = recent.add(&numbers, numbers.end == limits.end).filter(|_| self.walks.is_guided);
+            self.run_generation(session, numbers, pipeline)?;
+            let stop =
+                if self.counterexample.is_some() { Ok(()) } else { self.check_limits(session, limits) };
             if matches!(stop, Err(SearchError::Stop(Termination::States))) {
-                self.run_locally(session, Vec::new(), CarryLimit::default())?;
+                self.run_locally(session, Vec::new(), None)?;
                 self.learn_from_walks(&session.space.read_rules());
             }
             let work = self.count_work(session);
@@ -160,7 +170,12 @@ impl Simulation {
         wanted.min(MAX_GENERATION_SIZE / walk_size as u64).max(MIN_GENERATION_WALKS)
     }
 
-    fn run_generation(&mut self, session: &mut Session, numbers: Range<u64>, carry: CarryLimit) -> Result<(), SearchError> {
+    fn run_generation(
+        &mut self,
+        session: &mut Session,
+        numbers: Range<u64>,
+        pipeline: Option<Pipeline>,
+    ) -> Result<(), SearchError> {
         let (size, work_before) = (numbers.end - numbers.start, self.summary.work);
         let rules = session.space.read_rules();
         let mut plans = numbers.map(|number| self.walks.plan(&rules, number)).collect();
@@ -168,7 +183,7 @@ impl Simulation {
         if let Some(cluster) = &mut self.cluster {
             cluster.run(session, &self.walks, &mut plans, !self.carried.is_empty(), &mut self.summary)?;
         }
-        self.run_locally(session, plans, carry)?;
+        self.run_locally(session, plans, pipeline)?;
         let improvements = self.walks.corpus.improvements;
         self.learn_from_walks(&session.space.read_rules());
         self.walks.is_saturated = self.walks.corpus.improvements == improvements;
@@ -218,11 +233,19 @@ impl Simulation {
 
     /// Runs the carried walks and new ones in this process. Their counts and violations are kept even if a
     /// limit stops them.
-    fn run_locally(&mut self, session: &mut Session, plans: Vec<WalkPlan>, carry: CarryLimit) -> Result<(), SearchError> {
+    fn run_locally(
+        &mut self,
+        session: &mut Session,
+        plans: Vec<WalkPlan>,
+        pipeline: Option<Pipeline>,
+    ) -> Result<(), SearchError> {
         let resumed = self.carried.drain(..).map(|walker| walker.with(&self.walks));
         let mut walkers: Vec<Walker> =
             resumed.chain(plans.into_iter().map(|plan| Walker::new(&self.walks, plan))).collect();
-        let outcome = run_rounds(session, &mut walkers, carry);
+        let outcome = match pipeline {
+            Some(pipeline) => pipeline.run(session, &mut walkers),
+            None => session.run_to_completion(&mut walkers),
+        };
         let counterexamples = walkers.iter_mut().filter_map(|walker| walker.counterexample.take());
         self.counterexample = counterexamples.min_by_key(Counterexample::rank);
         for walker in walkers {

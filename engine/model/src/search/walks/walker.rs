@@ -14,7 +14,7 @@
 //!
 //! A violation ends the walk at once, and sets `Walker::counterexample`.
 
-use std::mem::take;
+use std::mem::{replace, take};
 
 use dscheck_util::buckets::prefetch;
 use dscheck_util::hashing::{FastSet, hash};
@@ -31,9 +31,8 @@ use super::scheduler::Scheduler;
 use super::side_searches::Clues;
 use super::subgraph::Subgraph;
 use super::summary::{Summary, Work};
-use super::trail::{PathChanges, Trail};
 use crate::expand::{Blocked, Change, Changes, Cursor, Entries, Expander, ReadMask};
-use crate::rules::{DirectResult, Leaf, RuleSet, Variables};
+use crate::rules::{DirectResult, Leaf, RuleSet};
 use crate::search::report::{Finding, FindingKind};
 use crate::search::task::{Context, Queries, Task};
 
@@ -83,7 +82,9 @@ struct Choice {
 #[derive(Default)]
 struct Progress {
     path: Path,
-    changes: PathChanges,
+    /// The changes of all its steps, and the end of those of each step.
+    changes: Changes,
+    change_ends: Vec<usize>,
     /// The number of steps of the prefix.
     known_steps: usize,
     /// The number of steps of the script that were taken or skipped.
@@ -129,8 +130,6 @@ pub struct Walk<Walks> {
     hold: Option<Hold>,
     stage: Stage,
     progress: Progress,
-    /// From the end of the walk until `examine`.
-    trail: Option<Trail>,
     counts: Counts,
     /// The trees of the `@sometimes` properties that some state of the walk satisfies.
     pub satisfied: Vec<u32>,
@@ -144,7 +143,7 @@ pub struct Walk<Walks> {
 impl<Walks> Walk<Walks> {
     /// Suspends or resumes it.
     pub fn with<Other>(self, walks: Other) -> Walk<Other> {
-        let Walk { plan, scheduler, hold, stage, progress, trail, counts, .. } = self;
+        let Walk { plan, scheduler, hold, stage, progress, counts, .. } = self;
         let Walk { satisfied, counterexample, work, is_covered, queries, .. } = self;
         Walk {
             walks,
@@ -153,7 +152,6 @@ impl<Walks> Walk<Walks> {
             hold,
             stage,
             progress,
-            trail,
             counts,
             satisfied,
             counterexample,
@@ -210,7 +208,6 @@ impl<'a> Walker<'a> {
             plan,
             stage: Stage::Start,
             progress: Progress::default(),
-            trail: None,
             counts: Counts::default(),
             satisfied: Vec::new(),
             counterexample: None,
@@ -285,7 +282,8 @@ impl<'a> Walker<'a> {
         let (mut changes, mut recent_changes) = (Changes::new(), Vec::new());
         let expected_steps = self.plan.length.min(progress.known_steps + RESERVED_STEPS);
         progress.path.steps.reserve(RESERVED_STEPS);
-        progress.changes.reserve(expected_steps);
+        progress.change_ends.reserve(expected_steps);
+        progress.changes.reserve(4 * expected_steps);
         self.counts.visited.reserve(RESERVED_STEPS);
         self.counts.taken.reserve(RESERVED_STEPS);
         for step in &progress.path.steps {
@@ -293,7 +291,8 @@ impl<'a> Walker<'a> {
         }
         for (depth, step) in (1..).zip(&progress.path.steps) {
             cursor.repeat(rules, step.outcome, &mut changes);
-            progress.changes.push(&changes);
+            progress.changes.extend_from_slice(&changes);
+            progress.change_ends.push(progress.changes.len());
             if let Some(hold) = &mut self.hold {
                 hold.follow(rules, cursor, (depth, step, &changes), depth == progress.known_steps);
             }
@@ -340,9 +339,10 @@ impl<'a> Walker<'a> {
             self.scheduler.change_priorities();
             self.progress.may_be_lasso |= self.has_unmet_goal();
         }
-        let Progress { path, candidates, choice, changes, .. } = &mut self.progress;
+        let Progress { path, candidates, choice, changes, change_ends, .. } = &mut self.progress;
         if let Some(taken) = choice.candidate.take() {
-            changes.push(&choice.changes);
+            changes.extend_from_slice(&choice.changes);
+            change_ends.push(changes.len());
             candidates.all[taken].uses += 1;
             self.scheduler.record(candidates.all[taken].signature, depth);
             candidates.update(rules, cursor, (&choice.changes, &choice.changed), depth);
@@ -605,39 +605,32 @@ impl<'a> Walker<'a> {
         Stage::Done
     }
 
-    /// Keeps what the walk adds to the side searches, and what `examine` needs. Frees the rest.
+    /// Computes what the walk adds to its corpus and to the side searches, and frees the rest.
     fn finish(&mut self, rules: &RuleSet, cursor: &mut Cursor) {
-        let Progress { path, changes, known_steps, .. } = take(&mut self.progress);
+        let Progress { path, changes, change_ends, known_steps, .. } = take(&mut self.progress);
         if !self.plan.extends_corpus || self.counterexample.is_some() {
             return;
         }
         self.work.total += Work::FEATURES * (path.steps.len() - known_steps) as u64;
-        if self.plan.side_search.is_none() {
-            // A prefix may be older than the suspects, so some walks examine it again.
-            let skipped = if self.plan.seeks_revivals { 0 } else { known_steps };
-            let searches = &self.walks.side_searches;
-            let mut clues = searches.examine(rules, (self.plan.number, &path), changes.iter(), skipped);
-            if self.plan.seeks_revivals {
-                cursor.load(rules, &self.walks.initial[path.initial]);
-                clues.revivals = find_revivals(rules, cursor, &path);
-            }
-            self.counts.clues = Some(clues);
-        }
-        let has_features = |depth: usize, step: &WalkStep| {
+        let (initial, searches) = (&self.walks.initial[path.initial], &self.walks.side_searches);
+        let by_step = change_ends.iter().scan(0, |start, &end| Some(&changes[replace(start, end)..end]));
+        let corpus = self.plan.side_search.map_or(&self.walks.corpus, |side| &searches.all[side].corpus);
+        let is_examined = |depth: usize, step: &WalkStep| {
             depth > known_steps && self.hold.as_ref().is_none_or(|hold| hold.has_features(rules, depth, step))
         };
-        self.trail = Some(Trail::new(rules, path, changes, has_features));
-    }
-
-    pub(crate) fn needs_examination(&self) -> bool {
-        self.trail.is_some()
-    }
-
-    /// Computes what the walk adds to its corpus. `variables` must be as in the round that has finished it.
-    pub(crate) fn examine(&mut self, variables: &Variables) {
-        let Some(trail) = self.trail.take() else { return };
-        let (corpus, initial) = (self.walks.corpus(self.plan.side_search), &self.walks.initial[trail.path.initial]);
-        self.counts.discovery = corpus.examine(variables, initial, &self.plan, &trail);
+        self.counts.discovery =
+            corpus.examine(rules, initial, (&self.plan, &path), by_step.clone(), is_examined);
+        if self.plan.side_search.is_some() {
+            return;
+        }
+        // A prefix may be older than the suspects, so some walks examine it again.
+        let skipped = if self.plan.seeks_revivals { 0 } else { known_steps };
+        let mut clues = searches.examine(rules, (self.plan.number, &path), by_step, skipped);
+        if self.plan.seeks_revivals {
+            cursor.load(rules, initial);
+            clues.revivals = find_revivals(rules, cursor, &path);
+        }
+        self.counts.clues = Some(clues);
     }
 }
 
