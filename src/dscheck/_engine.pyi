@@ -65,6 +65,9 @@ class KeepInterrupts:
     def __new__(cls, other: Callable[[Any], object]) -> Self: ...
     def __call__(self, lost: Any) -> None: ...
 
+def read_background_seconds() -> float:
+    """Return the CPU time that the engine's threads have taken during its current call of Python."""
+
 def read_parallel_seconds() -> float:
     """Return the CPU time of this process that threads could share, whether or not there were several."""
 

@@ -72,7 +72,7 @@ mod _engine {
         liveness::{LivenessReport, accepts_only_by_prefixes},
         monitors::LinearizabilityMonitor,
         rules::{Contradiction, Rules},
-        search::{Report, Search, read_level_sizes, read_parallel_seconds},
+        search::{Report, Search, read_background_seconds, read_level_sizes, read_parallel_seconds},
         sessions::Accesses,
         symbolic::Diagrams,
         symbolic::roots::StateSet,

@@ -28,9 +28,12 @@ _current: ContextVar[Phase | None] = ContextVar("the innermost phase", default=N
 
 
 def read_cpu_seconds() -> float:
-    """Return the CPU time of this process since its start, with that of the children that have ended."""
+    """Return the CPU time of this process since its start, with that of the children that have ended.
+
+    What the engine's threads do during one of its calls of Python counts only after that call.
+    """
     times = os.times()
-    return process_time() + times.children_user + times.children_system
+    return process_time() - _engine.read_background_seconds() + times.children_user + times.children_system
 
 
 def read_parallel_seconds() -> float:

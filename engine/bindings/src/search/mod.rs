@@ -23,7 +23,7 @@ use dscheck_model::search::{
 };
 use dscheck_model::symmetry::{self, Asymmetry};
 use dscheck_util::budget::StopReason;
-use dscheck_util::threads::{parallel_time, with_threads};
+use dscheck_util::threads::{background_time, parallel_time, with_threads};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 
@@ -322,6 +322,11 @@ impl Search {
             Ok(data.space.successors(index))
         })
     }
+}
+
+#[pyfunction]
+pub fn read_background_seconds() -> f64 {
+    background_time().as_secs_f64()
 }
 
 #[pyfunction]

@@ -12,14 +12,14 @@
 //! So each table numbers its nodes in the order of the first state that has them, for any number of threads.
 //! Checkpoints rely on that order, since their later records refer to these ids.
 
-use dscheck_util::threads::{for_each, thread_count};
+use dscheck_util::threads::{for_each, in_background_of, thread_count};
 
 use super::{Store, leaf_key, pair, unpair};
 use crate::layout::{LEAF_WORDS, Layout};
 
 /// The states of a task. The more there are, the more of their nodes it merges.
 const TASK_STATES: usize = 1 << 13;
-/// A batch has this many tasks for each thread. All their stores are in memory at once.
+/// A batch has this many tasks for each thread. The stores of two batches are in memory at once.
 const TASKS_PER_THREAD: usize = 8;
 
 /// The states of a range, between the stages.
@@ -31,23 +31,67 @@ struct Part<'a> {
     new_ids: Vec<Vec<u32>>,
 }
 
+struct Reencoding<'a> {
+    old_store: &'a Store,
+    from: &'a Layout,
+    to: &'a Layout,
+}
+
+fn count_batch_states() -> usize {
+    TASK_STATES * TASKS_PER_THREAD * thread_count()
+}
+
+impl Reencoding<'_> {
+    /// Replaces roots of the old store by those that their states have in `store`, and interns their nodes.
+    /// While threads compress one batch, the caller merges the previous one.
+    fn replace_roots(&self, store: &mut Store, roots: &mut [u64]) {
+        let compress = |part: &mut Part| part.nodes.reencode(self.old_store, self.from, self.to, part.roots);
+        let mut previous = Vec::new();
+        for batch in roots.chunks_mut(count_batch_states()) {
+            let new_part = |roots| Part { roots, nodes: Store::new(self.to), new_ids: Vec::new() };
+            let mut parts: Vec<Part> = batch.chunks_mut(TASK_STATES).map(new_part).collect();
+            let (mut tasks, mut threads) = (parts.iter_mut(), vec![(); thread_count()]);
+            in_background_of(
+                || self.merge(store, previous),
+                &mut threads,
+                &mut tasks,
+                |(), part| compress(part),
+            );
+            for_each(tasks, compress);
+            previous = parts;
+        }
+        self.merge(store, previous);
+    }
+
+    fn merge(&self, store: &mut Store, mut parts: Vec<Part>) {
+        if self.to.is_flat() {
+            return;
+        }
+        for part in &mut parts {
+            part.new_ids = store.intern_nodes_of(&part.nodes);
+        }
+        for_each(parts.into_iter(), |part| {
+            part.roots.iter_mut().for_each(|root| *root = translate_children(1, *root, &part.new_ids));
+        });
+    }
+}
+
 impl Store {
     /// Re-encodes all states in another layout. They keep their numbers.
     pub(crate) fn relayout(&mut self, from: &Layout, to: &Layout) {
         let mut roots = std::mem::take(&mut self.roots);
         let old_store = std::mem::replace(self, Store::new(to));
-        let batch_states = TASK_STATES * TASKS_PER_THREAD * thread_count();
-        let mut reencode = |batch: &mut [u64]| self.reencode_batch(&old_store, from, to, batch);
+        let reencoding = Reencoding { old_store: &old_store, from, to };
         // Roots can be replaced in place only in memory. If some are on disk, all are copied to a new table,
         // which moves the same states to disk.
         if roots.archived() == 0 {
-            roots.replace_all(|all| all.chunks_mut(batch_states).for_each(reencode));
+            roots.replace_all(|all| reencoding.replace_roots(self, all));
         } else {
             let mut copy = roots.new_sibling();
-            for start in (0..roots.len()).step_by(batch_states) {
-                let states = start..roots.len().min(start + batch_states);
+            for start in (0..roots.len()).step_by(count_batch_states()) {
+                let states = start..roots.len().min(start + count_batch_states());
                 let mut batch: Vec<u64> = states.map(|state| roots.key(state as u32)).collect();
-                reencode(&mut batch);
+                reencoding.replace_roots(self, &mut batch);
                 batch.into_iter().for_each(|root| copy.push_copy(root, &roots));
             }
             roots = copy;
@@ -55,23 +99,7 @@ impl Store {
         self.roots = roots;
     }
 
-    /// Replaces roots of `old_store` by those that their states have in this store, and interns their nodes.
-    fn reencode_batch(&mut self, old_store: &Store, from: &Layout, to: &Layout, batch: &mut [u64]) {
-        let new_part = |roots| Part { roots, nodes: Store::new(to), new_ids: Vec::new() };
-        let mut parts: Vec<Part> = batch.chunks_mut(TASK_STATES).map(new_part).collect();
-        for_each(parts.iter_mut(), |part| part.nodes.reencode(old_store, from, to, part.roots));
-        if to.is_flat() {
-            return;
-        }
-        for part in &mut parts {
-            part.new_ids = self.intern_nodes_of(&part.nodes);
-        }
-        for_each(parts.into_iter(), |part| {
-            part.roots.iter_mut().for_each(|root| *root = translate_children(1, *root, &part.new_ids));
-        });
-    }
-
-    /// Like `reencode_batch`, on one thread.
+    /// Like `Reencoding::replace_roots`, on one thread.
     fn reencode(&mut self, old_store: &Store, from: &Layout, to: &Layout, roots: &mut [u64]) {
         let (mut old, mut new) = (vec![0; from.words], vec![0; to.words]);
         let (mut old_ids, mut new_ids) = (vec![0; old_store.node_count()], vec![0; self.node_count()]);

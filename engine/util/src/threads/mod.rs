@@ -19,7 +19,7 @@ mod pool;
 mod ranges;
 mod timing;
 
-pub use timing::parallel_time;
+pub use timing::{background_time, parallel_time};
 
 use std::cell::Cell;
 use std::iter::{from_fn, once};
@@ -27,7 +27,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use pool::{Pool, Priority};
 use ranges::Ranges;
-use timing::TaskTimes;
+use timing::{BackgroundTimes, TaskTimes};
 
 thread_local! {
     /// The pool of the innermost `with_threads`. A section takes it out while it runs.
@@ -98,16 +98,14 @@ pub fn in_background_of<S: Send, T, R>(
     let helpers = RestorePool(POOL.take()).0.as_mut().map(|pool| pool.prepare(threads));
     let Some(helpers) = helpers.filter(|_| threads > 1) else { return foreground() };
     let states: Vec<Mutex<&mut S>> = states.iter_mut().map(Mutex::new).collect();
-    let (tasks, times) = (Mutex::new(tasks), Mutex::new(TaskTimes::default()));
+    let (tasks, times) = (Mutex::new(tasks), Mutex::new(BackgroundTimes::default()));
     let take_task = |thread: usize| {
         let Some(task) = lock(&tasks).next() else { return false };
         let own_times = TaskTimes::measure(once(task), |task| work(&mut lock(&states[thread]), task));
         lock(&times).add(own_times);
         true
     };
-    let result = helpers.run(Priority::Background, &take_task, foreground);
-    lock(&times).record();
-    result
+    helpers.run(Priority::Background, &take_task, foreground)
 }
 
 /// Runs a thread for each state. `claim` returns the next task of a thread, given its number.

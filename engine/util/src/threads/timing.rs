@@ -7,10 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 static PARALLEL_NANOSECONDS: AtomicU64 = AtomicU64::new(0);
+static BACKGROUND_NANOSECONDS: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the parallel time of this process so far. A section with one thread counts too.
 pub fn parallel_time() -> Duration {
     Duration::from_nanos(PARALLEL_NANOSECONDS.load(Ordering::Relaxed))
+}
+
+/// Returns the CPU time of the finished tasks of the background jobs that are still running. Their
+/// foregrounds subtract it from that of the process, to measure themselves.
+pub fn background_time() -> Duration {
+    Duration::from_nanos(BACKGROUND_NANOSECONDS.load(Ordering::Relaxed))
 }
 
 pub(super) fn add_parallel_time(time: Duration) {
@@ -45,6 +52,24 @@ impl TaskTimes {
     /// Counts them as those of one section.
     pub fn record(self) {
         add_parallel_time(self.total - self.longest);
+    }
+}
+
+/// The times of one background job. They count as `background_time` until it is dropped.
+#[derive(Default)]
+pub(super) struct BackgroundTimes(TaskTimes);
+
+impl BackgroundTimes {
+    pub fn add(&mut self, times: TaskTimes) {
+        self.0.add(times);
+        BACKGROUND_NANOSECONDS.fetch_add(times.total.as_nanos() as u64, Ordering::Relaxed);
+    }
+}
+
+impl Drop for BackgroundTimes {
+    fn drop(&mut self) {
+        BACKGROUND_NANOSECONDS.fetch_sub(self.0.total.as_nanos() as u64, Ordering::Relaxed);
+        self.0.record();
     }
 }
 

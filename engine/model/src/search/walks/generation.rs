@@ -22,7 +22,7 @@ use crate::search::session::{SearchError, Session};
 use crate::search::task::{Queries, Task};
 
 /// The walks of a large generation, at least.
-const MIN_LARGE_WALKS: u64 = 128;
+const MIN_LARGE_WALKS: u64 = 32;
 /// It carries over at most one in this many.
 const CARRIED_SHARE: u64 = 8;
 /// A walk ends at the latest in this many generations after its own.

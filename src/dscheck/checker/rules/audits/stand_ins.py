@@ -119,13 +119,13 @@ class StandInAudit:
     def _cross(self, trees: list[int], states: list[State]) -> Iterator[Subject]:
         """Yield runs of one method: in each state with a random instance, and then with the next ones."""
         random = Random(0)
-        instances = self._system.instances
+        deliveries = [(tree, self._system.instances[tree].delivery) for tree in trees]
 
         def list_in(state: State) -> Iterator[Subject]:
-            for tree in random.sample(trees, len(trees)):
-                delivery = instances[tree].delivery
-                if delivery is None or delivery.presence.evaluate(state):
-                    picks = [random.randrange(1 << 16) for _ in range(_MAX_CHOICES)]
-                    yield Subject(tree, state, picks=picks)
+            possible = [
+                tree for tree, delivery in deliveries if delivery is None or delivery.presence.evaluate(state)
+            ]
+            for tree in random.sample(possible, len(possible)):
+                yield Subject(tree, state, picks=[random.randrange(1 << 16) for _ in range(_MAX_CHOICES)])
 
         return interleave(map(list_in, states))
