@@ -64,12 +64,13 @@ impl SharedBucket {
     /// As `Bucket::try_push`.
     #[inline]
     pub fn try_push(&self, entry: u32) -> bool {
-        // A binary search without branches, for the first free entry or else the last. Other threads only
-        // fill entries, so all before `position` are taken.
-        let mut position = 0;
-        for step in [8, 4, 2, 1] {
-            position += step * usize::from(self.0[position + step - 1].load(Relaxed) != 0);
-        }
+        // A search without branches, for the first free entry or else the last: first its quarter, and then its
+        // place there. Other threads only fill entries, so all before `position` are taken.
+        let count_taken = |positions: [usize; 3]| -> usize {
+            positions.iter().map(|&position| usize::from(self.0[position].load(Relaxed) != 0)).sum()
+        };
+        let quarter = 4 * count_taken([3, 7, 11]);
+        let position = quarter + count_taken([quarter, quarter + 1, quarter + 2]);
         self.0[position..].iter().any(|free| free.compare_exchange(0, entry, Relaxed, Relaxed).is_ok())
     }
 }
@@ -82,6 +83,18 @@ pub fn prefetch<T>(target: *const T) {
     unsafe {
         use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
         _mm_prefetch(target.cast::<i8>(), _MM_HINT_T0);
+    }
+    #[cfg(not(target_arch = "x86_64"))]
+    let _ = target;
+}
+
+/// Like `prefetch`, but also takes the target from the caches of the other cores.
+#[inline]
+pub fn prefetch_for_write<T>(target: *const T) {
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: it never faults either. The intrinsic gives this instruction only with a target feature.
+    unsafe {
+        std::arch::asm!("prefetchw [{}]", in(reg) target, options(nostack, readonly, preserves_flags));
     }
     #[cfg(not(target_arch = "x86_64"))]
     let _ = target;

@@ -17,7 +17,7 @@
 
 use std::ops::Range;
 
-use crate::buckets::{BUCKET_ENTRIES, Bucket, SharedBucket, prefetch};
+use crate::buckets::{BUCKET_ENTRIES, Bucket, SharedBucket, prefetch, prefetch_for_write};
 use crate::hashing::hash;
 use crate::large_pages::{allocate_table, extend_table, free_table};
 use crate::records::Record;
@@ -344,9 +344,9 @@ fn list_entries<K: Key>(
     let mut prefetch_next = move |number: usize| {
         let hash = keys.get(number).map_or(0, |key| key.hash());
         let home = (address as *const Bucket).wrapping_add(home_position(hash, buckets));
-        prefetch(home);
+        prefetch_for_write(home);
         if has_keys {
-            prefetch(home.wrapping_add(1));
+            prefetch_for_write(home.wrapping_add(1));
         }
         std::mem::replace(&mut hashes[number % PREFETCH_DISTANCE], hash)
     };
