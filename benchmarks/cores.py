@@ -1,5 +1,6 @@
 """What further cores gain: `python -m benchmarks.cores [NAME ...]`, on an idle machine.
 
+"Two runs" is the gain from running two searches with one worker at once: the most that this machine gives.
 The serial share is that of `--profile` with two workers. The last column is a projection from it by Amdahl's
 law, which leaves out the cost of waking threads, and the limits of the memory.
 """
@@ -9,8 +10,9 @@ from __future__ import annotations
 import argparse
 import json
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 from typing import Final, NamedTuple
 
 from benchmarks.process import measure
@@ -45,6 +47,11 @@ def _run(name: str, workers: int) -> _Run:
     return _Run(cost.wall, serial / total)
 
 
+def _time_two_runs(name: str) -> float:
+    with ThreadPoolExecutor(2) as pool:
+        return mean(run.seconds for run in pool.map(_run, [name, name], [1, 1]))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(SEARCHES))
@@ -52,15 +59,16 @@ def main() -> None:
     arguments = parser.parse_args()
     if unknown := set(arguments.names) - set(SEARCHES):
         parser.error(f"there is no search {min(unknown)}")
-    print(f"| search | one worker | two | factor | serial | projected factor on {_PROJECTED_CORES} cores |")
-    print("|---|--:|--:|--:|--:|--:|")
+    projection = f"projected factor on {_PROJECTED_CORES} cores"
+    print(f"| search | one worker | two | factor | two runs | serial | {projection} |\n|---|{'--:|' * 6}")
     for name in arguments.names or SEARCHES:
-        pairs = [(_run(name, 1), _run(name, 2)) for _ in range(arguments.runs)]
-        one, two = (median(run.seconds for run in runs) for runs in zip(*pairs, strict=True))
-        serial = median(with_two.serial_share for _, with_two in pairs)
+        rounds = [(_run(name, 1), _run(name, 2), _time_two_runs(name)) for _ in range(arguments.runs)]
+        alone, with_two, side_by_side = zip(*rounds, strict=True)
+        one, two = (median(run.seconds for run in runs) for runs in (alone, with_two))
+        serial = median(run.serial_share for run in with_two)
         projected = 1 / (serial + (1 - serial) / _PROJECTED_CORES)
-        cells = f"{one:.1f} | {two:.1f} | {one / two:.2f} | {serial:.1%} | {projected:.1f}"
-        print(f"| `{name}` | {cells} |", flush=True)
+        cells = f"{one:.1f} | {two:.1f} | {one / two:.2f} | {2 * one / median(side_by_side):.2f}"
+        print(f"| `{name}` | {cells} | {serial:.1%} | {projected:.1f} |", flush=True)
 
 
 if __name__ == "__main__":

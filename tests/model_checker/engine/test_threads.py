@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from dscheck import Model, Node, Verdict, action, always, explore, param, require, var
+from dscheck import Model, Node, Verdict, action, always, choose, explore, models, param, require, var
 from model_checker.differential.agreement import without_measurements
 
 THREADS = 16
@@ -58,6 +58,50 @@ def test_a_checkpoint_resumes_with_other_threads(first: int, second: int, tmp_pa
     assert stopped.verdict is Verdict.UNDECIDED
     resumed = explore(Wheels(), workers=second, **options)
     assert (resumed.levels, resumed.transitions) == (expected.levels, expected.transitions)
+
+
+class Climb(Model):
+    """Each height needs a query. Most walks end at once, and so the others are carried over."""
+
+    top: int = param(1000, "the height that must not be reached")
+    height: int = var(0)
+    side: int = var(0)
+
+    @action
+    def start(self) -> None:
+        require(self.side == 0)
+        self.side = 1 + choose(range(400))
+
+    @action
+    def climb(self) -> None:
+        require(self.side % 20 == 1)
+        self.height += self.side
+
+    @always
+    def is_low(self) -> bool:
+        return self.height != self.top
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [{}, {"compile": "off"}, {"direct": "off"}])
+def test_walks_that_go_on_while_python_answers_agree(options: dict[str, Any]) -> None:
+    one, many = (explore(Climb(), walks=900, length=30, workers=count, **options) for count in (1, THREADS))
+    assert (one.verdict, one.walks, one.depth) == (Verdict.UNDECIDED, 900, 30)
+    assert without_measurements(many) == without_measurements(one)
+
+
+@pytest.mark.slow
+def test_a_long_walk_reports_its_violation() -> None:
+    one, many = (explore(Climb(top=381 * 29), walks=9000, length=30, workers=count) for count in (1, THREADS))
+    assert one.verdict is Verdict.VIOLATED
+    assert without_measurements(many) == without_measurements(one)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("name", models.names())
+def test_walks_on_the_catalogue_agree(name: str) -> None:
+    one, many = (explore(name, walks=700, workers=count) for count in (1, THREADS))
+    assert without_measurements(many) == without_measurements(one)
 
 
 @pytest.mark.exhaustive

@@ -156,6 +156,13 @@ def test_only_the_engine_has_parallel_time(workers: int) -> None:
     assert rows[phases.METHODS]["serial_seconds"] == rows[phases.METHODS]["cpu_seconds"]
 
 
+@pytest.mark.slow
+def test_walks_during_a_call_of_python_count_for_the_engine() -> None:
+    result = explore("raft", walks=600, compile="off", workers=3, profile=True)
+    assert result.parallel_phases[phases.METHODS] == 0
+    assert 0 < result.parallel_phases[phases.ENGINE] < result.phases[phases.ENGINE]
+
+
 class Overflowing(Pool):
     @always
     def is_small(self) -> bool:

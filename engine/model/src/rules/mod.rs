@@ -497,8 +497,8 @@ impl RuleSet {
                     return;
                 }
                 observers.push(tree);
-                for slot in self.groups[group as usize].slots.to_vec() {
-                    self.add_observer(slot, tree);
+                for position in 0..self.groups[group as usize].slots.len() {
+                    self.add_observer(self.groups[group as usize].slots[position], tree);
                 }
             }
         }

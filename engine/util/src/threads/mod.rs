@@ -180,7 +180,9 @@ mod tests {
             let (in_background, in_section) = (Barrier::new(2), Barrier::new(2));
             let foreground = || {
                 in_background.wait();
-                for_each(0..2, |_| _ = in_section.wait());
+                // The caller and the helper that is free each wait in their first task.
+                let meet = |first: &mut Option<&Barrier>, _| _ = first.take().map(Barrier::wait);
+                for_each_with(&mut [Some(&in_section); 3], 0..3, meet, || ());
                 in_background.wait();
                 "result"
             };

@@ -11,10 +11,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::lock;
-use super::timing::{add_parallel_time, read_thread_clock};
+use super::timing::BackgroundTimes;
 use crate::memory::{STACK_BYTES, stack_allowance};
 
-/// A thread polls for this long before it sleeps. Waking it would take as long as many sections do.
+/// After a job, a thread polls for this long before it sleeps. Waking it would take as long as many sections do.
 const SPIN_TIME: Duration = Duration::from_micros(200);
 
 /// What a helper does, given the number of its thread. The caller is thread 0. It returns whether to be
@@ -124,8 +124,9 @@ impl Helpers {
         let outcome = catch_unwind(AssertUnwindSafe(own));
         let mut board = lock(&shared.board);
         board.offers[priority as usize].job = None;
+        let spin_end = Instant::now() + SPIN_TIME;
         while board.offers[priority as usize].working > 0 {
-            board = shared.wait(&shared.is_idle, board);
+            board = shared.wait(&shared.is_idle, board, spin_end);
         }
         let outcome = board.offers[priority as usize].panic.take().map_or(outcome, Err);
         drop(board);
@@ -140,40 +141,43 @@ impl Shared {
         condition.notify_all();
     }
 
-    /// Waits for a signal of `condition`, but may return for any other.
-    fn wait<'a>(&'a self, condition: &Condvar, board: MutexGuard<'a, Board>) -> MutexGuard<'a, Board> {
+    /// Waits for a signal of `condition`, but may return for any other. It polls until `spin_end`.
+    fn wait<'a>(
+        &'a self,
+        condition: &Condvar,
+        board: MutexGuard<'a, Board>,
+        spin_end: Instant,
+    ) -> MutexGuard<'a, Board> {
         let seen = self.signals.load(Ordering::Relaxed);
         let is_unchanged = || self.signals.load(Ordering::Relaxed) == seen;
         drop(board);
-        let (started, cpu_time) = (Instant::now(), read_thread_clock());
-        while is_unchanged() && started.elapsed() < SPIN_TIME {
-            std::thread::yield_now(); // there may be more threads than cores
-        }
-        let mut board = lock(&self.board);
-        if is_unchanged() {
-            board = condition.wait(board).unwrap_or_else(PoisonError::into_inner);
-        }
-        add_parallel_time(read_thread_clock() - cpu_time);
-        board
+        let _waited = BackgroundTimes::of_waiting(|| {
+            while is_unchanged() && Instant::now() < spin_end {
+                std::thread::yield_now(); // there may be more threads than cores
+            }
+        });
+        let board = lock(&self.board);
+        if is_unchanged() { condition.wait(board).unwrap_or_else(PoisonError::into_inner) } else { board }
     }
 
     /// The life of a helper: it works on each job that has room for it, until that returns false.
     fn help(&self, thread: usize) {
         // By priority: the number of the last job that it has finished.
         let mut finished = [0; 2];
-        let mut board = lock(&self.board);
+        let (mut board, mut spin_end) = (lock(&self.board), Instant::now());
         while !board.is_closed {
             let wanted = board.offers.iter().enumerate().find_map(|(priority, offer)| {
                 let (job, threads) = offer.job?;
                 (thread < threads && offer.number > finished[priority]).then_some((priority, job))
             });
             let Some((priority, job)) = wanted else {
-                board = self.wait(&self.has_news, board);
+                board = self.wait(&self.has_news, board, spin_end);
                 continue;
             };
             board.offers[priority].working += 1;
             drop(board);
             let outcome = catch_unwind(AssertUnwindSafe(|| job(thread)));
+            spin_end = Instant::now() + SPIN_TIME;
             board = lock(&self.board);
             let offer = &mut board.offers[priority];
             offer.working -= 1;

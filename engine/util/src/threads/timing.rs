@@ -20,10 +20,6 @@ pub fn background_time() -> Duration {
     Duration::from_nanos(BACKGROUND_NANOSECONDS.load(Ordering::Relaxed))
 }
 
-pub(super) fn add_parallel_time(time: Duration) {
-    PARALLEL_NANOSECONDS.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
-}
-
 /// The CPU time of some tasks.
 #[derive(Clone, Copy, Default)]
 pub(super) struct TaskTimes {
@@ -51,7 +47,7 @@ impl TaskTimes {
 
     /// Counts them as those of one section.
     pub fn record(self) {
-        add_parallel_time(self.total - self.longest);
+        PARALLEL_NANOSECONDS.fetch_add((self.total - self.longest).as_nanos() as u64, Ordering::Relaxed);
     }
 }
 
@@ -60,6 +56,14 @@ impl TaskTimes {
 pub(super) struct BackgroundTimes(TaskTimes);
 
 impl BackgroundTimes {
+    /// A helper may poll while the caller has gone on, so that counts as a background job.
+    pub fn of_waiting(poll: impl FnOnce()) -> BackgroundTimes {
+        let (mut times, started) = (BackgroundTimes::default(), read_thread_clock());
+        poll();
+        times.add(TaskTimes { total: read_thread_clock() - started, longest: Duration::ZERO });
+        times
+    }
+
     pub fn add(&mut self, times: TaskTimes) {
         self.0.add(times);
         BACKGROUND_NANOSECONDS.fetch_add(times.total.as_nanos() as u64, Ordering::Relaxed);
@@ -75,7 +79,7 @@ impl Drop for BackgroundTimes {
 
 /// Returns the CPU time of this thread.
 #[cfg(unix)]
-pub(super) fn read_thread_clock() -> Duration {
+fn read_thread_clock() -> Duration {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the pointer is to a valid `timespec`. A failure leaves it at zero.
     unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &mut time) };
@@ -84,7 +88,7 @@ pub(super) fn read_thread_clock() -> Duration {
 
 /// Elsewhere, the wall clock stands in.
 #[cfg(not(unix))]
-pub(super) fn read_thread_clock() -> Duration {
+fn read_thread_clock() -> Duration {
     static START: std::sync::LazyLock<std::time::Instant> = std::sync::LazyLock::new(std::time::Instant::now);
     START.elapsed()
 }

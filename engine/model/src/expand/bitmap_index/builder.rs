@@ -355,7 +355,7 @@ mod tests {
         for _ in 0..SLOTS {
             let slot = rules.add_slot(false);
             rules.grow_slot(slot, 1 + random(seed, 5));
-            rules.views.push(View { slot, results: vec![1, 0, 1, 2, 0] });
+            rules.views.push(View { slot, results: vec![1, 0, 1, 2, 0].into() });
         }
         let group = rules.add_group();
         [7, 3, 30, 4].into_iter().for_each(|slot| rules.extend_group(group, slot));
