@@ -86,6 +86,9 @@ impl Expander {
     /// Returns whether all these steps from the current state are known to pass their checks.
     #[inline]
     pub(crate) fn are_known_valid(&mut self, snapshot: &Snapshot, steps: impl Iterator<Item = Step>) -> bool {
+        if snapshot.step_effects.bits.is_empty() {
+            return false;
+        }
         let mut effects = steps.map(|step| snapshot.step_effects.by_outcome[step.outcome as usize]);
         let own = self.valid_steps.get(&self.words);
         let Some(unknown) = effects.find(|&effect| !own.is_some_and(|valid| valid.contains(effect))) else {

@@ -11,7 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::lock;
-use super::timing::BackgroundTimes;
+use super::timing::{BackgroundTimes, TaskTimes};
 use crate::memory::{STACK_BYTES, stack_allowance};
 
 /// After a job, a thread polls for this long before it sleeps. Waking it would take as long as many sections do.
@@ -49,6 +49,8 @@ struct Shared {
 struct Board {
     /// By `Priority`.
     offers: [Offer; 2],
+    /// A helper polls while the caller has gone on, so that counts as background until the next job ends.
+    polled: BackgroundTimes,
     is_closed: bool,
 }
 
@@ -128,6 +130,7 @@ impl Helpers {
         while board.offers[priority as usize].working > 0 {
             board = shared.wait(&shared.is_idle, board, spin_end);
         }
+        board.polled = BackgroundTimes::default();
         let outcome = board.offers[priority as usize].panic.take().map_or(outcome, Err);
         drop(board);
         outcome.unwrap_or_else(|panic| resume_unwind(panic))
@@ -151,12 +154,13 @@ impl Shared {
         let seen = self.signals.load(Ordering::Relaxed);
         let is_unchanged = || self.signals.load(Ordering::Relaxed) == seen;
         drop(board);
-        let _waited = BackgroundTimes::of_waiting(|| {
+        let polled = TaskTimes::of_polling(|| {
             while is_unchanged() && Instant::now() < spin_end {
                 std::thread::yield_now(); // there may be more threads than cores
             }
         });
-        let board = lock(&self.board);
+        let mut board = lock(&self.board);
+        board.polled.add(polled);
         if is_unchanged() { condition.wait(board).unwrap_or_else(PoisonError::into_inner) } else { board }
     }
 

@@ -1,7 +1,7 @@
 //! Measures how much of a process's CPU time more cores would divide.
 //!
 //! No number of threads makes a section shorter than its longest task. The CPU time of the other tasks is
-//! `parallel_time`, and so is that of waiting for another thread. All else that the process does is serial.
+//! `parallel_time`, and so is that of polling for another thread. All else that the process does is serial.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -40,6 +40,13 @@ impl TaskTimes {
         times
     }
 
+    /// No part of it is serial.
+    pub fn of_polling(poll: impl FnOnce()) -> TaskTimes {
+        let started = read_thread_clock();
+        poll();
+        TaskTimes { total: read_thread_clock() - started, longest: Duration::ZERO }
+    }
+
     pub fn add(&mut self, other: TaskTimes) {
         self.total += other.total;
         self.longest = self.longest.max(other.longest);
@@ -56,14 +63,6 @@ impl TaskTimes {
 pub(super) struct BackgroundTimes(TaskTimes);
 
 impl BackgroundTimes {
-    /// A helper may poll while the caller has gone on, so that counts as a background job.
-    pub fn of_waiting(poll: impl FnOnce()) -> BackgroundTimes {
-        let (mut times, started) = (BackgroundTimes::default(), read_thread_clock());
-        poll();
-        times.add(TaskTimes { total: read_thread_clock() - started, longest: Duration::ZERO });
-        times
-    }
-
     pub fn add(&mut self, times: TaskTimes) {
         self.0.add(times);
         BACKGROUND_NANOSECONDS.fetch_add(times.total.as_nanos() as u64, Ordering::Relaxed);
