@@ -50,7 +50,6 @@ pub enum Reply {
 }
 
 #[derive(Default)]
-#[repr(align(128))]
 pub struct Worker {
     memory: Memory,
     memo: Memo,
