@@ -1,7 +1,7 @@
 """Run a body under `@interleavings`, and return what it reports."""
 
 import sqlite3
-from contextlib import closing
+from contextlib import closing, contextmanager
 
 import pytest
 
@@ -34,3 +34,28 @@ def sql(db, statement, *parameters):
     """Run one statement on an SQLite database, and return the first column."""
     with closing(sqlite3.connect(db.path, isolation_level=None)) as connection:
         return [row[0] for row in connection.execute(statement, parameters)]
+
+
+@contextmanager
+def connect(db):
+    """Yield a function that runs a statement, and returns its rows or the class of its error."""
+    if db.url.startswith("sqlite"):
+        connection = sqlite3.connect(db.path, isolation_level=None)
+        connection.execute("PRAGMA foreign_keys = ON")
+    elif db.url.startswith("postgres"):
+        connection = pytest.importorskip("psycopg").connect(db.url, autocommit=True)
+    else:
+        pymysql = pytest.importorskip("pymysql")
+        login = {"host": db.host, "port": db.port, "user": db.user, "database": db.name}
+        connection = pymysql.connect(**login, autocommit=True, ssl_disabled=True)
+
+    def run(statement):
+        with closing(connection.cursor()) as cursor:
+            try:
+                cursor.execute(statement)
+            except connection.DatabaseError as error:
+                return type(error).__name__
+            return sorted(map(str, cursor.fetchall())) if cursor.description else cursor.rowcount
+
+    with closing(connection):
+        yield run

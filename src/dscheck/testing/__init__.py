@@ -34,17 +34,22 @@ if TYPE_CHECKING:
     from dscheck.testing.handlers.databases.lookup import database
     from dscheck.testing.handlers.decorator import concurrently, interleavings
     from dscheck.testing.handlers.django.fixture import django_fixture
+    from dscheck.testing.handlers.programs.command import command
+    from dscheck.testing.handlers.programs.server import App, ServerFailed, serve
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
 
 __all__ = [
     "LAST",
+    "App",
     "Database",
     "Gives",
     "Keywords",
     "Options",
     "Raises",
+    "ServerFailed",
     "anomalies",
+    "command",
     "concurrently",
     "conforms",
     "database",
@@ -56,6 +61,7 @@ __all__ = [
     "runs",
     "sequentially_consistent",
     "serializable",
+    "serve",
 ]
 
 _import_export, __dir__ = export_lazily(
@@ -70,6 +76,8 @@ _import_export, __dir__ = export_lazily(
         "handlers.databases.lookup": ["database"],
         "handlers.decorator": ["concurrently", "interleavings"],
         "handlers.django.fixture": ["django_fixture"],
+        "handlers.programs.command": ["command"],
+        "handlers.programs.server": ["App", "ServerFailed", "serve"],
         "model_runs": ["runs"],
         "strategies.histories": ["anomalies", "histories"],
     },

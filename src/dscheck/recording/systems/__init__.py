@@ -9,6 +9,7 @@ In reading order:
     findings         errors that end a run as a violation
     invalid          errors that end a run because a request can never work
     programs         finds the executable of a private server
+    launching        starts a server for a caller that records nothing
     server_settings  the user's settings for private servers
     urls             parses the URL of a user's server; `connecting` reaches it
     command_system   the base of the classes for users, whose nodes are commands:

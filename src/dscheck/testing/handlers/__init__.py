@@ -9,8 +9,10 @@ The scheduler and the search are those of `concurrency/scheduling/`, whose terms
 
 * `decorator`, `options`: the public entry points.
 * `search`: runs the serial orders and then the schedules, and confirms a failure.
+* `exploration`, `reduction`: choose the schedules.
 * `execution/`: runs the body once.
 * `databases/`: turns requests into steps, and saves, reads and restores data.
+* `programs/`: servers and commands in other processes.
 * `django/`: points a Django project at those databases.
 * `comparison/`: compares a run with the serial orders.
 * `failures`: what is wrong with a run.

@@ -13,8 +13,10 @@ from dscheck.common.simplifications import list_relevant
 from dscheck.testing.handlers.comparison.effects import Effect
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Trait
+from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
+from dscheck.testing.handlers.programs.program import Program, running_programs
 from dscheck.testing.summaries import require_nonvacuous
 
 _CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to the server itself"
@@ -24,6 +26,7 @@ class Coverage:
     def __init__(self, scenario: Scenario) -> None:
         self.warnings: dict[str, None] = {}
         self._other_servers: set[str] = set()
+        self._programs: set[Program] = set()
         self._scenario = scenario
         self._skipped_request = ""
         """Describes a request that only the first run has made, as when it fills a cache."""
@@ -33,7 +36,10 @@ class Coverage:
         """Forget the schedules so far."""
         self.schedules = 0
         self.complete_preemptions = -1.0
+        self.is_reduction_complete = False
         self.is_repeatable = True
+        self._unsteady_program = ""
+        """The name of a program that has gone on by itself, or may have."""
         self.has_random_choice = False
         self.seeds = 1
         self.accepted: Counter[str] = Counter()
@@ -55,8 +61,19 @@ class Coverage:
                 f"no verdict: {self._describe_bypass()}. If that is a database, pass it to @interleavings "
                 "and connect to db.url. Otherwise use a test double, or pass allow_vacuous=True"
             )
+        for program in record.programs - self._programs:
+            self._note_program(program)
         for file in record.unsure_files:
             self.warnings[f"handlers may have changed {file}, which is not scheduled"] = None
+
+    def _note_program(self, program: Program) -> None:
+        if program not in running_programs:
+            return
+        self._programs.add(program)
+        sockets = program.list_sockets()
+        for local, remote in sorted(sockets.connected):
+            if sockets.listening.isdisjoint((local, remote)) and remote not in get_relay().ports:
+                self.warnings[f"{program.name} is connected to port {remote}, which is not scheduled"] = None
 
     def compare_repetition(self, first: RunRecord, second: RunRecord) -> None:
         repeated = {event.location for event in second.events}
@@ -79,6 +96,10 @@ class Coverage:
         self._has_returned |= any(handler.error is None for handler in record.handlers.values())
         self.has_random_choice |= any(inputs.has_random_choice for inputs in record.inputs)
         self.assumptions |= record.assumptions
+        for program in record.programs:
+            self.assumptions.update(program.list_assumptions())
+        for program in record.late_programs | record.silent_programs:
+            self._unsteady_program = program.name
         for store in self._scenario.stores:
             if record.reads_stopped_clock:
                 store.note(Trait.STOPPED_CLOCK)
@@ -93,12 +114,14 @@ class Coverage:
             self._faults[record.fault] += 1
 
     def note_complete(self, preemptions: float) -> None:
-        self.complete_preemptions = preemptions
+        self.complete_preemptions = max(self.complete_preemptions, preemptions)
 
     def summarize(self, comparison: Sequence[str]) -> str:
         """Return the summary of a pass. Raises DscheckError if the test could not have failed."""
         options = self._scenario.options
         self.assumptions.update(self._scenario.scope.module_state.list_assumptions())
+        if self.is_reduction_complete and self.complete_preemptions < inf:
+            self.assumptions.add(self._describe_reduction())
         if self.has_random_choice:
             self.assumptions.add(f"no race needs other random values ({plural(self.seeds, 'seed')} tried)")
         for name in self._scenario.fixtures.list_too_large():
@@ -133,11 +156,18 @@ class Coverage:
         return "\n".join([headline, *(f"  {title:<9} {text}" for title, text in rows)])
 
     def _describe_completeness(self) -> str:
-        if not self.is_repeatable or self.complete_preemptions < 0:
+        if not self.is_repeatable or self._unsteady_program or self.complete_preemptions < 0:
             return "which are only a sample"
-        if self.complete_preemptions == inf:
+        if self.complete_preemptions == inf or self.is_reduction_complete:
             return "complete for any number of preemptions"
         return f"complete to {plural(int(self.complete_preemptions), 'preemption')}"
+
+    def _describe_reduction(self) -> str:
+        covered = int(self.complete_preemptions)
+        advice = f"preemptions={covered + 1} tries every switch"
+        if not covered:
+            return f"handlers do not race through memory, files or the clock; {advice}"
+        return f"no race through memory, files or the clock needs over {plural(covered, 'preemption')}"
 
     def _describe_bypass(self) -> str:
         return f"handlers sent requests to {', '.join(sorted(self._other_servers))}, which were not scheduled"
@@ -161,7 +191,7 @@ class Coverage:
     def _advise_on_overlap(self) -> str:
         if len(self._requests) == 1:
             return "pass two or more to concurrently()"
-        if self.complete_preemptions < 1:
+        if self.complete_preemptions < 1 and not self.is_reduction_complete:
             return "raise schedules="
         if self._scenario.stores:
             return "a blocking driver stops all tasks, so use plain functions or an async driver"
@@ -177,9 +207,15 @@ class Coverage:
             yield f"runs have changed `{name}`, which cannot be restored; create it in the test's body"
         if self._requests and not self._has_returned:
             yield "every handler raised an exception in every schedule"
-        if not self.is_repeatable:
+        wanted = self._scenario.options.preemptions or 1
+        if self._unsteady_program:
+            yield (
+                f"{self._unsteady_program} waited for something other than its databases, such as a long "
+                "timer or another service, so some orders were not tried"
+            )
+        elif not self.is_repeatable:
             yield "the same schedule took different steps; create caches, pools and threads in the test"
-        elif self.complete_preemptions < (wanted := self._scenario.options.preemptions or 1):
+        elif self.complete_preemptions < wanted and not self.is_reduction_complete:
             yield f"not all schedules with {plural(wanted, 'preemption')} were run; raise schedules="
         for entry in self._scenario.options.accept:
             if entry not in self.accepted:

@@ -20,6 +20,7 @@ from typing import Final
 from dscheck.common.text import escape_lines
 from dscheck.testing.concurrency.checking.interleaving import SWITCH_NOTE, format_interleaving
 from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.handlers.databases.footprints import Footprint
 from dscheck.testing.handlers.execution.records import Event, RunRecord
 from dscheck.testing.handlers.execution.run import BODY_LABEL
 from dscheck.testing.handlers.failures import Failure
@@ -88,20 +89,38 @@ def _advise_to_accept(failure: Failure) -> str:
 
 
 def _format_abridged(events: Sequence[Event], labels: dict[Actor, str]) -> list[str]:
-    """Return the table. If it is too long, only the requests near a switch, a wait or a fault are kept."""
+    """Return the table. If it is too long, only the requests that race, or are near a switch, are kept."""
     runs = [list(group) for _, group in groupby(events, lambda event: (event.actor, bool(event.store)))]
-    for kept in range(_MAX_ROWS // 2, 0, -1):
-        shown = [event for run in runs for event in _abridge(run, kept)]
-        if len(rows := list(_format_table(shown, labels, is_brief=True))) <= _MAX_ROWS:
-            return rows
+    for important in _list_important(events):
+        for kept in range(_MAX_ROWS // 2, 0, -1):
+            shown = [event for run in runs for event in _abridge(run, kept, important)]
+            if len(rows := list(_format_table(shown, labels, is_brief=True))) <= _MAX_ROWS:
+                return rows
     return [*rows[: _MAX_ROWS // 2], "    ... (pytest -v shows all)", *rows[-_MAX_ROWS // 2 :]]
 
 
-def _abridge(events: list[Event], kept: int) -> Iterator[Event]:
-    """Keep so many events at each end, and the requests between them that take a lock."""
+def _list_important(events: Sequence[Event]) -> Iterator[set[Event]]:
+    """Yield ever fewer events to keep: all that conflict, the first of each kind, and only the locks."""
+    locks = {event for event in events if _LOCK.search(event.text)}
+    first_events: dict[tuple[Actor, Footprint], Event] = {}
+    for event in events:
+        first_events.setdefault((event.actor, event.footprint), event)
+    known = [(actor, footprint) for actor, footprint in first_events if not footprint.is_unknown]
+    racing = {
+        (actor, footprint)
+        for actor, footprint in first_events
+        if any(actor != other and footprint.conflicts_with(others) for other, others in known)
+    }
+    yield locks | {event for event in events if (event.actor, event.footprint) in racing}
+    yield locks | {first_events[key] for key in racing}
+    yield locks
+
+
+def _abridge(events: list[Event], kept: int, important: set[Event]) -> Iterator[Event]:
+    """Keep so many events at each end, and the important ones between them."""
     yield from events[:kept]
-    for takes_lock, group in groupby(events[kept:-kept], lambda event: bool(_LOCK.search(event.text))):
-        if len(part := list(group)) == 1 or takes_lock:
+    for is_important, group in groupby(events[kept:-kept], important.__contains__):
+        if len(part := list(group)) == 1 or is_important:
             yield from part
         else:
             yield Event(part[0].actor, f"{len(part)} more; see pytest -v")

@@ -11,7 +11,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from math import inf
 from time import sleep
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
@@ -35,24 +35,23 @@ from dscheck.testing.handlers.databases.base import open_store
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS, Pace
 from dscheck.testing.handlers.execution.fixtures import Fixtures
+from dscheck.testing.handlers.execution.programs import PATIENCE_SECONDS
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import list_outside_threads
 from dscheck.testing.handlers.execution.run import Run, Scenario
+from dscheck.testing.handlers.exploration import Exploration, StepsChanged
 from dscheck.testing.handlers.failures import Failure, describe_calls, describe_difference, find_failure
 from dscheck.testing.handlers.options import InterleavingOptions, Replay
-from dscheck.testing.handlers.report import build_report, build_warning
+from dscheck.testing.handlers.report import InterleavingFailed, build_report, build_warning
 
-_DATABASE_SCHEDULES: Final = 300
-_MEMORY_SCHEDULES: Final = 2_000
-_DEEP_SCHEDULES: Final = 200
-"""This many of `_MEMORY_SCHEDULES` are chosen by PCT."""
-_SINGLE_PREEMPTION_FACTOR: Final = 5
 _FURTHER_SEEDS: Final = 10
 _SEEDED_SCHEDULES: Final = 200
 """Some races need two handlers to make the same random choice. So these many schedules get further seeds."""
 _MAX_SERIAL_ORDERS: Final = 120
 _CONFIRMING_PROBES: Final = 4
 """A random choice may by chance be the same in a base and in its probe."""
+_SCHEDULES_AFTER_DIFFERENCE: Final = 30
+"""A difference may be harmless. So this many further schedules look for an exception or a hang."""
 _MAX_RESTARTS: Final = 2
 """Steps may change while pools and caches fill. The search begins again this often for that reason."""
 _LIMIT_SECONDS: Final = 180.0
@@ -112,6 +111,15 @@ def _explain_long_run(error: RunTooLong) -> str:
     )
 
 
+class _Difference(NamedTuple):
+    """The first confirmed difference from the serial orders."""
+
+    report: InterleavingFailed
+    entry: str
+    last_run: int
+    """The number of the run after which it is reported."""
+
+
 class _Search:
     def __init__(self, scenario: Scenario) -> None:
         self._scenario, self._options = scenario, scenario.options
@@ -121,8 +129,9 @@ class _Search:
         """The serial orders in which all handlers end, with their first runs. In others, one waits."""
         self._warned: set[str] = set()
         """The entries of the differences that have got their warning."""
+        self._difference: _Difference | None = None
         self._has_varied_pace = self._has_later_probes = False
-        self._runs = self._restarts = self._seed = 0
+        self._runs = self._seed = 0
 
     def run(self) -> str:
         self._warm_up()
@@ -130,10 +139,18 @@ class _Search:
         if self._options.replay is not None:
             with self._use_seed(self._options.replay.seed):
                 self._check(Choices(self._options.replay.schedule))
-        while not self._explore():
-            self._coverage.restart()
+        try:
+            if not self._difference:
+                self._explore()
+        except (DscheckError, RunTooLong):
+            if not self._difference:
+                raise
+        if self._difference:
+            raise self._difference.report
         if self._coverage.has_random_choice:
             self._explore_further_seeds()
+        if self._difference:
+            raise self._difference.report
         module_state = self._scenario.scope.module_state
         if module_state.undone:  # code after the test may rely on its lazy initialization
             module_state.stop_undoing()
@@ -180,10 +197,12 @@ class _Search:
         second = self._execute(Choices(), is_serial=True)
         self._coverage.compare_repetition(first, second)
         if failure := find_failure(second):
+            advice = " For a server's memory, give serve() restart=True." if first.programs else ""
             raise DscheckError(
                 "the test passes once, but fails when it is repeated. Only its databases and the plain data "
                 "in its fixtures are restored, and the threads and tasks that it starts end with each run, "
-                "so create all other state in its body.\n" + "\n    ".join([failure.headline, *failure.lines])
+                f"so create all other state in its body.{advice}\n"
+                + "\n    ".join([failure.headline, *failure.lines])
             )
 
     def _run_serial_orders(self) -> None:
@@ -223,32 +242,18 @@ class _Search:
         ):
             raise build_report(failure, record, None)
 
-    def _explore(self) -> bool:
-        """Run the schedules. Return False if their meaning has changed, and the search must begin again."""
-        names = self._scenario.scope.written_names
-        known_names = len(names)
-        steps: dict[Schedule, tuple[list[int], list[str]]] = {}
-        for choices, record in explore_schedules(
-            lambda choices: (choices, self._check(choices)),
-            **self._size_search(),
-            seed=self._scenario.name,
-            create=PreemptionChoices,
-            on_complete=self._coverage.note_complete,
-        ):
-            self._coverage.add(record)
-            if len(names) > known_names:
-                return False
-            # Up to its last deviation, a schedule must take the same steps as the one that it extends.
-            schedule = choices.schedule
-            steps[schedule] = choices.option_counts, record.places
-            if schedule and (parent := steps.get(schedule[:-1])):
-                end = schedule[-1][0] + 1
-                if [part[:end] for part in parent] != [part[:end] for part in steps[schedule]]:
-                    self._restarts += 1
-                    if self._restarts <= _MAX_RESTARTS:
-                        return False
-                    self._coverage.is_repeatable = False
-        return True
+    def _explore(self) -> None:
+        restarts = 0
+        while True:
+            try:
+                may_restart = restarts < _MAX_RESTARTS
+                Exploration(self._scenario, self._coverage, self._check, may_restart=may_restart).run()
+                return
+            except StepsChanged:
+                if not self._coverage.is_repeatable:
+                    restarts += 1
+                    self._scenario.keeps_row_order = True
+                self._coverage.restart()
 
     def _explore_further_seeds(self) -> None:
         last = self._coverage.schedules + _SEEDED_SCHEDULES
@@ -259,24 +264,12 @@ class _Search:
                     self._coverage.add(record)
             self._coverage.seeds += 1
 
-    def _size_search(self) -> dict[str, Any]:
-        options = self._options
-        if options.schedules or options.preemptions:
-            return {"max_runs": options.schedules or sys.maxsize, "bound": options.preemptions or sys.maxsize}
-        runs, deep_runs = (
-            (_DATABASE_SCHEDULES, 0) if options.databases else (_MEMORY_SCHEDULES, _DEEP_SCHEDULES)
-        )
-        return {
-            "max_runs": runs - deep_runs,
-            "max_single": runs * _SINGLE_PREEMPTION_FACTOR,
-            "deep_runs": deep_runs,
-            "bound": sys.maxsize,
-        }
-
-    def _check(self, choices: Choices) -> RunRecord:
+    def _check(self, choices: Choices, records_segments: bool = False) -> RunRecord:
+        if self._difference and self._runs >= self._difference.last_run:
+            raise self._difference.report
         names = self._scenario.scope.written_names
         known_names = set(names)
-        record = self._execute(choices)
+        record = self._execute(choices, records_segments=records_segments)
         for find, failure in self._list_failures(record):
             if failure.entry and failure.entry in self._options.accept:
                 self._coverage.accepted[failure.entry] += 1
@@ -288,8 +281,14 @@ class _Search:
 
     def _list_failures(self, record: RunRecord) -> Iterator[tuple[_Finder, Failure]]:
         """Yield what is wrong with a run, each with a function that looks for the like in another run."""
+        if self._difference:
+            if failure := find_failure(record):
+                yield find_failure, failure
+            return
         if failure := self._find_failure(record):
             yield self._find_failure, failure
+        if self._difference:
+            return
         for failure in self._compare_calls(record):
             yield partial(self._find_calls, failure.entry), failure
 
@@ -323,7 +322,7 @@ class _Search:
         orders = list(self._orders) if failure.is_difference else []
         is_timed = bool(record.skipped_seconds)
         bases = [self._execute(Choices(order), is_serial=True, is_confirmation=is_timed) for order in orders]
-        repetition = self._execute(Choices(schedule), is_confirmation=True)
+        repetition = self._execute(Choices(schedule), is_confirmation=True, records_segments=True)
         for base, order in zip(bases, orders, strict=True):
             self._add_pattern(self._orders[order], order)
             for _ in range(_CONFIRMING_PROBES):
@@ -332,6 +331,9 @@ class _Search:
         if (again := find(repetition)) and again.entry not in self._options.accept:
             if again.headline == failure.headline:
                 failure, record = again, repetition
+        elif record.has_moved_rows:  # the failure may depend on their order
+            self._scenario.keeps_row_order = True
+            return
         elif is_timed or not find(record):
             return
         elif failure.is_difference:
@@ -348,10 +350,20 @@ class _Search:
             self._coverage.warnings[build_warning(failure, record)] = None
             self._warned.add(failure.entry)
             return
+        if self._difference:
+            notes.append(f"Another schedule matches no serial order: {self._difference.entry}")
+        notes += [
+            f"{program.name} keeps its memory between schedules. If that matters, give serve() restart=True."
+            for program in record.programs
+            if program.port and not program.restarts and failure.is_difference
+        ]
         report = build_report(failure, record, Replay(schedule, self._seed), notes)
         if doubt := self._find_doubt(record):
             raise DscheckError(f"no verdict: {doubt}.\n\n{report}")
-        raise report
+        if not failure.is_difference:
+            raise report
+        if not self._difference:
+            self._difference = _Difference(report, failure.entry, self._runs + _SCHEDULES_AFTER_DIFFERENCE)
 
     def _probe_later(self) -> None:
         """Learn the patterns again in another second, which distinguishes large amounts from times."""
@@ -378,6 +390,12 @@ class _Search:
             return (
                 "the run below reads the database's clock, which does not follow long sleeps. Shorten the "
                 f"sleeps, timeouts and leases to {MAX_REAL_SECONDS:.0f} s in all"
+            )
+        if record.silent_programs:
+            return (
+                f"in the run below, {next(iter(record.silent_programs)).name} did not answer for "
+                f"{PATIENCE_SECONDS:.0f} s. It may be in a deadlock, as when each request holds one "
+                "connection of a pool and needs another. If it only sleeps, raise max_sleep="
             )
         if record.waiting and not self._orders and not self._coverage.schedules and list_outside_threads():
             return (

@@ -3,6 +3,7 @@
 * `base`: what each database implements.
 * `lookup`: `database()`, which chooses one by a name or URL.
 * `steps`: how a request gets its turn.
+* `footprints`: what a request has touched.
 * `sessions`: what each wire protocol implements.
 * `routines`: where stored routines pause, so that their statements are steps.
 * `relay`: stands between the clients and the servers.

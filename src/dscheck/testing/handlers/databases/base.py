@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import atexit
 import json
+import os
+import signal
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum, auto
@@ -16,6 +18,7 @@ from urllib.parse import unquote, urlsplit
 
 from dscheck.common.simplifications import simplification
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+from dscheck.testing.handlers.databases.footprints import Footprint, FootprintLog
 from dscheck.testing.open_databases import add_open_database, open_databases
 
 SERVER_TIME: Final = (
@@ -107,6 +110,7 @@ class Store(ABC):
         """The file, if the database is one."""
         self.traits: defaultdict[Trait, set[str]] = defaultdict(set)
         """What the steps of the running test have done, with the texts of those steps."""
+        self.footprints = FootprintLog()
 
     def note(self, trait: Trait, text: str = "") -> None:
         self.traits[trait].add(text)
@@ -123,9 +127,25 @@ class Store(ABC):
     def restore(self) -> None:
         """Roll back the clients' transactions, and return to what was saved. Connections stay usable."""
 
+    @property
+    def has_moved_rows(self) -> bool:
+        """Whether `restore` has changed the order of the rows, to save time."""
+        return False
+
+    def restore_row_order(self) -> None:  # noqa: B027 - optional
+        """After `restore`, return the rows to their saved order."""
+
     @abstractmethod
     def read(self) -> list[Table]:
         """Return all committed data. It never waits for a client's lock, but raises DscheckError."""
+
+    def enable_footprints(self) -> None:
+        """Give the following steps their footprints, until `footprints.is_enabled` is cleared."""
+        self.footprints.is_enabled = True
+
+    def take_footprint(self) -> Footprint:
+        """Return what the clients have touched outside of steps since the last call."""
+        return self.footprints.take()
 
     def skip_ids(self) -> None:  # noqa: B027 - optional
         """Advance each generator of ids by a different amount, to show which values are generated ids."""
@@ -266,8 +286,25 @@ def open_store(database: Database) -> Store:
     """Return the store of a database, which is opened if this is its first use."""
     if not database._url:
         with leave_scheduler(), ExitStack() as cleanup:
+            if database._store.server_url:
+                _interrupt_on_termination()
             database._url = database._store.open(cleanup)
             database._cleanup = cleanup.pop_all()
         atexit.register(database.close)
         add_open_database(database)
     return database._store
+
+
+def _interrupt_on_termination() -> None:
+    """Let SIGTERM act like Ctrl-C while a database is open, so that it is removed from a user's server."""
+    process = os.getpid()
+
+    def interrupt(number: int, _: object) -> None:
+        if open_databases and os.getpid() == process:
+            raise KeyboardInterrupt
+        signal.signal(number, signal.SIG_DFL)
+        signal.raise_signal(number)
+
+    with suppress(ValueError):  # only the main thread can handle signals
+        if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
+            signal.signal(signal.SIGTERM, interrupt)

@@ -20,6 +20,7 @@ from typing import Final, Protocol
 
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.base import Store, Trait
+from dscheck.testing.handlers.databases.footprints import UNKNOWN
 from dscheck.testing.handlers.databases.sessions import Request, Session
 from dscheck.testing.handlers.databases.steps import note_request
 
@@ -50,7 +51,11 @@ class Link:
         self.ports = port, client.getsockname()[1]
         """The client's port and the relay's."""
         self.is_async = False
-        """Whether the client waits for replies in a scheduled event loop."""
+        """Whether the client waits for replies in a scheduled event loop, or in a scheduled program."""
+        self.program: object | None = None
+        """The scheduled program that is its client."""
+        self.has_known_client = False
+        """Whether a test has looked for that program."""
         self.request: Request | None = None
         self.is_sent = False
         self.is_claimed = False
@@ -157,6 +162,8 @@ class Link:
     def close(self) -> None:
         if self.is_closed:
             return
+        if self.request:
+            self.store.footprints.add(UNKNOWN)
         self.is_closed, self.request = True, None
         self._relay.links.remove(self)
         self._relay.changes += 1
@@ -274,6 +281,10 @@ class Relay:
             self._published_changes = self.changes
             for link in [link for link in self.links if link.session.is_subscribed]:
                 link.advance()
+
+    def has_input(self) -> bool:
+        """Return whether `pump` would find something to do at a socket."""
+        return bool(self.ports and self.selector.select(0))
 
     def report(self, error: Exception) -> None:
         if self.controller:

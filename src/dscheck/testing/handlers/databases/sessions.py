@@ -17,6 +17,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 
 from dscheck.testing.handlers.databases.base import Trait
+from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
 
 
 class Request(ABC):
@@ -28,6 +29,8 @@ class Request(ABC):
     """The statement with its parameters, for the report."""
     result: str = ""
     """Its rows, count or error, for the report. It is read once `poll` has returned True."""
+    footprint: Footprint = UNKNOWN
+    """It is read with the result."""
     timeout: float | None = None
     """The seconds for which it may be blocked. It is read once `poll` has returned False."""
     traits: frozenset[Trait] = frozenset()

@@ -3,7 +3,7 @@
 step = begin_step(connection, "UPDATE stock SET items = 4")    # other handlers may run first
 ...                                                            # send it
 step.wait(has_reply, timeout)                                  # only if it is blocked
-step.end("1 row")
+step.end("1 row", footprint)
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from typing import Protocol
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
 
 
 class Crashed(ControlFlow):
@@ -45,7 +46,7 @@ class Step(ABC):
         """
 
     @abstractmethod
-    def end(self, result: str) -> None:
+    def end(self, result: str, footprint: Footprint = UNKNOWN) -> None:
         """Record the result for the report. Raises Crashed or ReplyLost if the schedule says so."""
 
     @abstractmethod

@@ -12,8 +12,10 @@
 With a database, no code is traced, and handlers switch only where they make a request or wait:
 
 * `requests`: the scheduler for that, which also injects the faults.
+* `segments`: what a run has touched between two choices.
 * `relayed`: extends it to the requests that come through the relay.
-* `subscribers`: extends it to waits for published messages.
+* `programs`: extends it to the requests of other processes.
+* `socket_reads`: extends it to waits for published messages, and for the responses of a program.
 * `socket_loop`: the event loop for async drivers.
 * `clock`: virtual time beside a server's real clock.
 """

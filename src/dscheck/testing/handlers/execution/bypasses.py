@@ -8,6 +8,7 @@ import sys
 from _thread import get_ident
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from typing import Any
 from unittest.mock import patch
 
@@ -16,11 +17,15 @@ from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
 from dscheck.testing.handlers.execution.records import RunRecord
+from dscheck.testing.handlers.programs.program import find_program_at
 
 
 @contextmanager
-def note_other_servers(record: RunRecord, is_in_group: Callable[[], bool]) -> Iterator[None]:
+def note_other_servers(
+    record: RunRecord, is_in_group: Callable[[], bool], *, schedules_programs: bool
+) -> Iterator[None]:
     """Record the requests that go past the relay."""
+    find_server = partial(_find_other_server, schedules_programs=schedules_programs)
 
     def observe(cls: type, method: str, find_address: Callable[[Any], str]) -> None:
         real_method = getattr(cls, method)
@@ -36,9 +41,9 @@ def note_other_servers(record: RunRecord, is_in_group: Callable[[], bool]) -> It
     with ExitStack() as stack:
         for method in "send", "sendall", "sendmsg":
             if hasattr(socket.socket, method):  # Windows has no `sendmsg`
-                observe(socket.socket, method, _find_other_server)
+                observe(socket.socket, method, find_server)
         if ssl := sys.modules.get("ssl"):
-            observe(ssl.SSLSocket, "send", _find_other_server)
+            observe(ssl.SSLSocket, "send", find_server)
         if psycopg := sys.modules.get("psycopg"):  # each of its blocking requests passes through `wait`
             observe(psycopg.Connection, "wait", _find_other_postgres)
         yield
@@ -64,10 +69,26 @@ def refuse_older_loops(scheduler: ThreadScheduler, is_in_group: Callable[[], boo
         yield
 
 
-def _find_other_server(client: socket.socket) -> str:
-    """Return the address of the peer, or nothing for the relay, a pair of sockets, or datagrams."""
+@contextmanager
+def note_older_loops(record: RunRecord) -> Iterator[None]:
+    """Note a task that waits for a connection or a lock of another event loop, which will never run."""
+    real_create = asyncio.BaseEventLoop.create_future
+
+    def create(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
+        if not isinstance(loop, ScheduledLoop) and isinstance(asyncio._get_running_loop(), ScheduledLoop):
+            record.uses_older_loop = True
+        return real_create(loop)
+
+    with patch.object(asyncio.BaseEventLoop, "create_future", create):
+        yield
+
+
+def _find_other_server(client: socket.socket, *, schedules_programs: bool) -> str:
+    """Return the address of the peer, or nothing for a scheduled one, a pair of sockets, or datagrams."""
     with suppress(OSError):
         match client.getpeername() if client.type == socket.SOCK_STREAM else None:
+            case (_, port, *_) if schedules_programs and find_program_at(port):
+                return ""
             case (host, port, *_) if not (host == HOST and port in get_relay().ports):
                 return f"{host}:{port}"
             case str(path):

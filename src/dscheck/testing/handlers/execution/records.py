@@ -14,6 +14,9 @@ from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import SERVER_TIME, Store
+from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
+from dscheck.testing.handlers.execution.segments import Segment
+from dscheck.testing.handlers.programs.program import Program
 
 _SERVER_TIME: Final = re.compile(SERVER_TIME, re.IGNORECASE)
 
@@ -47,7 +50,7 @@ class Handler:
         return self.fault is Fault.CRASH and not self.is_retry
 
 
-@dataclass
+@dataclass(eq=False)
 class Event:
     """A row of the report: a request, or a remark such as "crashes"."""
 
@@ -57,6 +60,7 @@ class Event:
     result: str = ""
     store: Store | None = None
     """The database, if this is a request."""
+    footprint: Footprint = NOTHING
 
 
 @dataclass
@@ -68,6 +72,8 @@ class RunRecord:
     """The executed lines, if they were requested and there is no database."""
     places: list[str] = field(default_factory=list)
     """With a database, the source line of the latest request at each choice."""
+    segments: list[Segment] | None = None
+    """They are missing unless they were requested, and after a late reply."""
     error: BaseException | None = None
     """The exception of the body, or else one of a thread or task that no code has retrieved."""
     waiting: dict[str, str] = field(default_factory=dict)
@@ -85,6 +91,16 @@ class RunRecord:
     """The addresses and SQLite files of the handlers' requests that were not scheduled."""
     unsure_files: set[str] = field(default_factory=set)
     """The SQLite files that they may have changed, through a connection that has a temporary database too."""
+    programs: set[Program] = field(default_factory=set)
+    """The programs that handlers have called."""
+    late_programs: set[Program] = field(default_factory=set)
+    """The programs that seemed idle, but then went on by themselves."""
+    silent_programs: set[Program] = field(default_factory=set)
+    """The programs that have not answered, although none of their requests was waiting for its turn."""
+    has_moved_rows: bool = False
+    """Whether it began with the saved rows in another order."""
+    uses_older_loop: bool = False
+    """Whether a task has used an object of an event loop that is older than the run."""
 
     @property
     def reads_stopped_clock(self) -> bool:

@@ -22,6 +22,7 @@ from typing import Final
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
 from dscheck.testing.concurrency.scheduling.thread_pool import PooledThread
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, ScheduledThread
+from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.relay import Link, get_relay
 from dscheck.testing.handlers.databases.steps import Crashed, ReplyLost
 from dscheck.testing.handlers.execution.requests import RequestScheduler, can_run
@@ -160,7 +161,10 @@ class RelayScheduler(RequestScheduler):
             if not has_ended and not step.wait(lambda: link.request is None, request.timeout):
                 with self._relay.lock():
                     link.expire()
-            step.end("the connection is closed" if link.is_closed else request.result)
+            if link.is_closed:
+                step.end("the connection is closed")
+            else:
+                step.end(request.result, request.footprint)
         except (Crashed, ReplyLost, Abandoned):
             return False
         except Exception as error:
@@ -175,6 +179,12 @@ class RelayScheduler(RequestScheduler):
             link.advance()
         else:
             link.close()
+
+    def _take_footprint(self) -> Footprint:
+        # Any request may publish a message.
+        has_subscriber = any(link.session.is_subscribed for link in self._relay.links)
+        with self._relay.lock():
+            return super()._take_footprint() | (UNKNOWN if has_subscriber else NOTHING)
 
     def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
         self._poll_blocked_requests()

@@ -11,14 +11,14 @@ it is tried only as the single preemption of a schedule.
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from math import inf
 from threading import get_ident
 from typing import Any, Final, NoReturn
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, Actor
+from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package
@@ -29,9 +29,13 @@ from dscheck.testing.concurrency.scheduling.threads import (
     never,
 )
 from dscheck.testing.concurrency.scheduling.watchdog import raise_in
+from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
+from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.databases.steps import Connection, Crashed, ReplyLost, Step, StepScheduler
 from dscheck.testing.handlers.execution.clock import ServerClock
 from dscheck.testing.handlers.execution.records import Event, Fault, RunRecord
+from dscheck.testing.handlers.execution.segments import Pending, RequestFootprint, Segment, SegmentLog
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate
 
 SPIN_SECONDS: Final = 0.001
@@ -63,6 +67,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         clock: ServerClock,
         record: RunRecord,
         faults: Sequence[Fault],
+        stores: Sequence[Store],
     ) -> None:
         super().__init__(scope, clock, lambda variables: None, inf)
         self.record = record
@@ -74,13 +79,35 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         """By id, the globals of the code that has made requests, and so may hold a lock during one."""
         self.users: dict[Connection, Actor] = {}
         """The handler that has used each connection last."""
-        self._faults = faults
+        self.segments: SegmentLog | None = None
+        self._faults, self._stores = faults, stores
         self._at_step: set[ScheduledThread] = set()
+        self._at_reply: set[ScheduledThread] = set()
+        """Those of `_at_step` whose request has ended."""
+        self._yielding: set[ScheduledThread] = set()
+        """The threads that sleep before their request, because they seem to poll."""
+        self._options: Sequence[ScheduledThread] = ()
+        """Those of the last `_list_runnable`. There are none for a thread that follows the last choice."""
         self._slice: Counter[tuple[str, str]] = Counter()
         """The requests since the last switch between handlers, by text and result."""
         self._place = ""
         self._has_preempted = False
         self._refusals = 0
+
+    def begin_group(self, *, records_segments: bool) -> None:
+        self.is_in_group, self.active = True, FACTORY
+        if records_segments:
+            self.segments = self.segments or SegmentLog()
+            self.record.segments = self.segments.segments
+            with get_relay().lock():
+                for store in self._stores:
+                    store.enable_footprints()
+
+    def end_group(self) -> None:
+        self._end_segment()
+        self.is_in_group, self.active = False, FACTORY
+        for store in self._stores:
+            store.footprints.is_enabled = False
 
     def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
         self._require_alive(thread)
@@ -105,9 +132,13 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             raise Crashed if fault is Fault.CRASH else ReplyLost
         if self._has_preempted:
             return
-        self.wait_at_step(thread, always)
+        self._at_reply.add(thread)
+        try:
+            self.wait_at_step(thread, always)
+        finally:
+            self._at_reply.discard(thread)
         if self._has_preempted:
-            self.choices = Choices()
+            self.choices, self.record.segments = Choices(), None
 
     def wait_at_step(
         self, thread: ScheduledThread, is_ready: Callable[[], bool], timeout: float | None = None
@@ -147,7 +178,11 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             )
         if max(self._slice.values(), default=0) >= _SPIN_REPEATS or len(self._slice) >= _TIME_SLICE_REQUESTS:
             self._slice.clear()
-            self.wait(thread, never, self.clock.now + SPIN_SECONDS, is_sleep=True)
+            self._yielding.add(thread)
+            try:
+                self.wait(thread, never, self.clock.now + SPIN_SECONDS, is_sleep=True)
+            finally:
+                self._yielding.discard(thread)
         else:
             self.wait_at_step(thread, always)
         self._require_alive(thread)
@@ -200,11 +235,12 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         runnable = super()._list_runnable(current)
         for thread in sorted(runnable, key=lambda thread: thread is current):
             if self._follows_last_choice(thread):
-                thread.actor = self.active
+                thread.actor, self._options = self.active, ()
                 return [thread]
         ready = [thread for thread in self.threads if thread in runnable and can_run(thread)]
-        ready.sort(key=lambda thread: (thread.actor < self.active, thread.actor))
-        return ready + [thread for thread in runnable if thread not in ready]
+        ready.sort(key=lambda one: (one.actor < self.active, one.actor, one not in self._at_reply))
+        self._options = options = ready + [thread for thread in runnable if thread not in ready]
+        return options
 
     def _choose(self, current: ScheduledThread, runnable: Sequence[ScheduledThread]) -> ScheduledThread:
         if not self.is_in_group:
@@ -217,6 +253,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         return chosen
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
+        if self.segments and self.is_in_group and chosen in self._options:
+            self._log_choice(self.segments, thread, chosen)
         if chosen.actor != self.active:
             self.active, self.active_task = chosen.actor, None
             self._slice.clear()
@@ -224,20 +262,63 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             self._slice.clear()
         super()._switch(thread, chosen)
 
+    def _log_choice(self, log: SegmentLog, current: ScheduledThread, chosen: ScheduledThread) -> None:
+        has_choice = len(self._options) > 1
+        index = len(self.choices.option_counts) - has_choice
+        if chosen is current and chosen in self._at_reply:
+            log.segments[-1].reply_choice = index if has_choice else None
+            return
+        self._end_segment()
+        options = list(map(self._identify_option, self._options))
+        segment = Segment(options, index, chosen.actor, is_barrier=options == [EVENT])
+        has_request = chosen in self._at_step - self._at_reply or chosen in self._yielding
+        log.begin(segment, self._list_pending(), ends_wait=chosen.is_ready is not None and not has_request)
+
+    def _identify_option(self, thread: ScheduledThread) -> Actor:
+        if can_run(thread) or thread in self._yielding:
+            return thread.actor
+        return SLEEPER if thread.is_asleep else EVENT
+
+    def _end_segment(self) -> None:
+        if self.segments:
+            ended = {actor for actor, handler in self.record.handlers.items() if handler.has_ended}
+            self.segments.end(self._take_footprint(), self._list_pending(), ended)
+
+    def _take_footprint(self) -> Footprint:
+        footprint = NOTHING
+        for store in self._stores:
+            footprint |= store.take_footprint()
+        return footprint
+
+    def _list_pending(self) -> Pending:
+        pending: defaultdict[Actor, set[object]] = defaultdict(set)
+        for thread in self._at_step | self._yielding:
+            pending[thread.actor].add(thread)
+        return dict(pending)
+
 
 class _Step(Step):
     def __init__(self, scheduler: RequestScheduler, thread: ScheduledThread, event: Event) -> None:
         self._scheduler, self._thread, self._event = scheduler, thread, event
         self._has_waited = False
+        self._log, self._request = scheduler.segments, RequestFootprint()
+        if self._log:
+            self._log.add_request(self._request)
 
     def wait(self, is_ready: Callable[[], bool], timeout: float | None) -> bool:
         if not self._has_waited and not self._scheduler.is_in_group:
             self._scheduler.record.events.append(self._event)  # it may explain a hang of the body
+        if self._log and not self._has_waited:
+            self._log.blocked.append(self._request)
         self._event.result, self._has_waited = "waits", True
         self._scheduler.wait_at_step(self._thread, is_ready, timeout)
         return is_ready()
 
-    def end(self, result: str) -> None:
+    def end(self, result: str, footprint: Footprint = UNKNOWN) -> None:
+        self._request.footprint = self._event.footprint = footprint
+        if self._log and self._has_waited:
+            self._log.blocked.remove(self._request)
+            self._log.add_request(self._request)
         if self._has_waited:
             self._event = Event(self._event.actor, "the wait ends", self._event.location)
             self._scheduler.record.events.append(self._event)

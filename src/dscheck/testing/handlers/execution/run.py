@@ -21,7 +21,7 @@ from typing import Any, ClassVar, Final
 from unittest import SkipTest
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import FACTORY, Actor, current_actor
+from dscheck.testing.concurrency.scheduling.actors import Actor, current_actor
 from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
 from dscheck.testing.concurrency.scheduling.patching import Patcher
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -39,7 +39,11 @@ from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Table
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.databases.steps import Connection, observe_requests
-from dscheck.testing.handlers.execution.bypasses import note_other_servers, refuse_older_loops
+from dscheck.testing.handlers.execution.bypasses import (
+    note_older_loops,
+    note_other_servers,
+    refuse_older_loops,
+)
 from dscheck.testing.handlers.execution.clock import Pace, ServerClock, ShiftedClock
 from dscheck.testing.handlers.execution.fixtures import Fixtures
 from dscheck.testing.handlers.execution.frameworks import is_in_django_transaction
@@ -47,12 +51,14 @@ from dscheck.testing.handlers.execution.group import Group, add_handlers
 from dscheck.testing.handlers.execution.mocks import Mocks
 from dscheck.testing.handlers.execution.native_drivers import observe_drivers
 from dscheck.testing.handlers.execution.outbox import Outbox
+from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.socket_loop import SocketLoop
+from dscheck.testing.handlers.execution.socket_reads import schedule_socket_reads
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate, locate_line
-from dscheck.testing.handlers.execution.subscribers import schedule_subscribers
 from dscheck.testing.handlers.options import InterleavingOptions
+from dscheck.testing.handlers.programs.program import Program, running_programs
 
 BODY_LABEL: Final = "the test"
 _MAX_NOMINAL_SECONDS: Final = 20.0
@@ -74,6 +80,8 @@ class Scenario:
     outbox: Outbox = field(default_factory=Outbox)
     clock_shift: float = 0.0
     """Without a database: the seconds by which the wall clock of further runs is ahead."""
+    keeps_row_order: bool = False
+    """Whether all runs need the saved order of the rows, and not only serial runs and confirmations."""
 
 
 class Run:
@@ -84,6 +92,7 @@ class Run:
         seed: Determines the random values of the handlers.
         probe: If not 0, handlers get other generated ids, and random values that depend on this number.
         pace: That of the wall clock, if there is a database.
+        records_segments: Whether to find the footprints of the requests.
         is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
     """
 
@@ -98,10 +107,13 @@ class Run:
         seed: int = 0,
         probe: int = 0,
         pace: Pace = Pace.REAL,
+        records_segments: bool = False,
         is_confirmation: bool = False,
     ) -> None:
         self._scenario, self._choices = scenario, choices
         self._is_serial, self._seed, self._probe = is_serial, seed, probe
+        self._records_segments = records_segments
+        self._needs_row_order = is_serial or is_confirmation or scenario.keeps_row_order
         self._record = RunRecord(Outcome({}, [], [], 0.0, 0.0))
         self._group: Group | None = None
         self._group_count = 0
@@ -122,7 +134,7 @@ class Run:
         wanted = {Fault.CRASH: scenario.options.crash, Fault.LOST_REPLY: scenario.options.lose_replies}
         faults = [fault for fault, is_wanted in wanted.items() if is_wanted]
         clock = ServerClock(scenario.stores, pace, really_waits=really_waits)
-        scheduler = RelayScheduler(scenario.scope, clock, self._record, faults)
+        scheduler = ProgramScheduler(scenario.scope, clock, self._record, faults, scenario.stores)
         scheduler.create_loop = partial(SocketLoop, scheduler)
         self._scheduler, self._loop = scheduler, SocketLoop.attach_shared(scheduler)
 
@@ -140,6 +152,7 @@ class Run:
 
     def execute(self) -> RunRecord:
         random.seed(0)  # for background threads; the body and each handler have a generator of their own
+        self._prepare()
         with ExitStack() as stack:
             stack.callback(setattr, Run, "current", None)
             Run.current = self
@@ -154,9 +167,13 @@ class Run:
             stack.enter_context(observe_requests(self._note_request))
             stack.enter_context(self._scheduler.activate())
             stack.enter_context(self._loop.activate())
-            stack.enter_context(note_other_servers(self._record, self._is_in_group))
-            if isinstance(self._scheduler, RelayScheduler):
-                stack.enter_context(schedule_subscribers(self._scheduler))
+            has_stores = bool(self._scenario.stores)
+            stack.enter_context(
+                note_other_servers(self._record, self._is_in_group, schedules_programs=has_stores)
+            )
+            stack.enter_context(note_older_loops(self._record))
+            if isinstance(self._scheduler, ProgramScheduler):
+                stack.enter_context(schedule_socket_reads(self._scheduler))
                 if self._is_serial and not self._probe:
                     stack.enter_context(observe_drivers(self._scheduler))
             if self._is_serial:
@@ -165,10 +182,56 @@ class Run:
             copy_context().run(self._run_body)
         if not self._is_awaited:
             raise DscheckError("the handlers never ran: in an `async def`, write `await concurrently(...)`")
+        self._require_supported()
         if isinstance(self._scheduler, RelayScheduler):
             for namespace in self._scheduler.namespaces.values():
                 self._scenario.patcher.patch_namespace(namespace)
         return self._record
+
+    def _prepare(self) -> None:
+        stores = self._scenario.stores
+        if self._needs_row_order:
+            with get_relay().lock():
+                for store in stores:
+                    store.restore_row_order()
+        self._record.has_moved_rows = any(store.has_moved_rows for store in stores)
+        if stores:
+            for program in list(running_programs):
+                program.prepare_run()
+
+    def _require_supported(self) -> None:
+        record = self._record
+        has_failed = record.error or record.waiting or any(one.error for one in record.handlers.values())
+        if record.uses_older_loop and has_failed:
+            raise DscheckError(
+                "no verdict: a task has used a connection or pool of another event loop, as from an async "
+                "fixture. The test runs on dscheck's loop, so connect in its body, or let the fixture close "
+                "its connections, as with `await engine.dispose()`"
+            )
+        if record.programs and self._scenario.options.has_faults:
+            raise DscheckError(
+                "crash= and lose_replies= do not reach other processes: leave them out, or test the program "
+                "with `dscheck record --simulate`"
+            )
+
+    def note_program_call(self, program: Program, text: str) -> None:
+        if not self._is_in_handler():
+            return
+        if not isinstance(self._scheduler, ProgramScheduler):
+            error = DscheckError(f"{program.name} is scheduled at its database: pass that to @interleavings")
+            self._scheduler.fail(error)
+            raise Abandoned
+        self._record.add_remark(self._scheduler.active, text, locate_line(walk_stack(sys._getframe())))
+
+    def wait_for_program(self, program: Program, is_ready: Callable[[], bool]) -> bool:
+        """In a handler, let others run until `is_ready()`. Elsewhere, return False at once."""
+        if not (self._is_in_handler() and isinstance(self._scheduler, ProgramScheduler)):
+            return False
+        self._scheduler.wait_for_program(ScheduledThread.running[get_ident()], program, is_ready, None)
+        return True
+
+    def _is_in_handler(self) -> bool:
+        return self._is_in_group() and get_ident() in ScheduledThread.running
 
     def _is_in_group(self) -> bool:
         return self._group is not None
@@ -261,7 +324,7 @@ class Run:
                         store.skip_ids()
         if isinstance(scheduler, RelayScheduler):
             scheduler.finish_requests()
-            scheduler.is_in_group, scheduler.active = True, FACTORY
+            scheduler.begin_group(records_segments=self._records_segments)
         elif self._group_count == 1:
             scenario.scope.module_state.save()  # what the body itself wrote is not undone
         scheduler.lines = self._record.lines
@@ -278,7 +341,7 @@ class Run:
         scheduler = self._scheduler
         self._group, scheduler.choices, scheduler.lines = None, Choices(), None
         if isinstance(scheduler, RelayScheduler):
-            scheduler.is_in_group, scheduler.active = False, FACTORY
+            scheduler.end_group()
         self._record.outcome.tables += self._read_data()
         self._record.outcome.end = time.time()
         for error in group.errors:
@@ -330,6 +393,7 @@ class Run:
 
 def _restore_data(store: Store) -> None:
     with get_relay().lock():
+        store.footprints.is_enabled = False
         store.restore()
 
 

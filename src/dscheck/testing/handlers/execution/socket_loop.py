@@ -23,6 +23,7 @@ from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledT
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.requests import SPIN_SECONDS, always
+from dscheck.testing.handlers.programs.program import find_program_at
 
 _SPIN_YIELDS: Final = 50
 """After this many calls of `sleep(0)` without a wait, tasks count as polling, and requests get their turn."""
@@ -102,7 +103,14 @@ class SocketLoop(ScheduledLoop, BaseSelectorEventLoop):
                 relay.pump()
             for link in relay.links:
                 link.is_async |= link.ports == ports
-        if ports[1] not in relay.ports:
+        if find_program_at(ports[1]):
+            self.scheduler.fail(
+                DscheckError(
+                    "a task has connected to a server of serve(), which needs a blocking client: "
+                    "let a plain function call app.get or app.post"
+                )
+            )
+        elif ports[1] not in relay.ports:
             self.scheduler.fail(
                 DscheckError(
                     f"a task has connected to port {ports[1]}, where its requests cannot be scheduled: "

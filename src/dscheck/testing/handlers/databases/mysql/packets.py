@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from collections.abc import Sequence
 from enum import IntEnum
 from io import BytesIO
 from typing import Final
@@ -10,6 +11,7 @@ from typing import Final
 OK: Final = b"\x00"
 EOF: Final = b"\xfe"
 ERROR: Final = b"\xff"
+FILE_REQUEST: Final = b"\xfb"
 _MAX_SIZE: Final = 0xFFFFFF
 """A packet of this size is continued by the next."""
 _HEADER_SIZE: Final = 4
@@ -99,6 +101,10 @@ class ServerStream(Stream):
         self.sequence = 0
         self._socket.settimeout(None)
         self._socket.sendall(self.frame(payload))
+
+    def send_file(self, parts: Sequence[bytes]) -> None:
+        self._socket.settimeout(None)
+        self._socket.sendall(b"".join(map(self.frame, parts)))
 
     def read(self, seconds: float | None) -> bytes | None:
         """Return the next payload, unless the server is silent for this long."""

@@ -10,9 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
-from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.mariadb import MariaDB, MySQL
-from dscheck.recording.systems.server_settings import ServerSettings
+from dscheck.recording.systems.launching import launch
 from dscheck.recording.systems.urls import parse_url, split_nodes
 from dscheck.testing.handlers.databases.mysql.packets import ERROR, Reader
 from dscheck.testing.handlers.databases.mysql.routines import Routines
@@ -45,7 +44,9 @@ class Server:
             raise DscheckError("dscheck needs PyMySQL to set up the database: `pip install 'pymysql[rsa]'`")
         if len(split_nodes(url)) > 1:
             raise DscheckError("the URL names several servers of MySQL: name only the primary")
-        self._system = system = _start(launcher, url, cleanup)
+        require_posix("testing with MySQL")
+        settings = {"performance-schema": "ON"} if launcher is MySQL else {}
+        self._system = system = launch(launcher, cleanup, url=url, settings=settings)
         with system.explain_errors():
             self.admin = Connection(system, cleanup.enter_context(closing(system._open())))
         self.version: str = self.admin.driver.server_version
@@ -123,6 +124,16 @@ class Server:
             for key, _user, _host, _db, _command, _time, state, statement, *_ in rows
         }
 
+    def has_read_view(self, session_id: int) -> bool | None:
+        """Return whether a session's transaction has its snapshot, or None if the server does not say."""
+        if not self.is_mariadb:
+            return None
+        [(_, _, status)] = self.admin.run("SHOW ENGINE INNODB STATUS")
+        for transaction in status.split("\n---TRANSACTION ")[1:]:
+            if f" thread id {session_id}," in transaction:
+                return "\nTrx read view will not see" in transaction
+        return None
+
     def kill(self, session_id: int) -> None:
         """End a session, and wait until it has rolled back."""
         with suppress(DscheckError):  # it may have ended
@@ -154,16 +165,3 @@ class Server:
         self.admin.run(f"GRANT ALL ON {self.name}.* TO %s@%s", self.name, host)
         parts = parse_url(self._system.url)
         return parts._replace(netloc=f"{self.name}:{password}@{parts.netloc.rpartition('@')[2]}").geturl()
-
-
-def _start(launcher: type[MariaDB], url: str, cleanup: ExitStack) -> MariaDB:
-    """Start a server, or create a database on the user's. `System.started` would also catch signals."""
-    require_posix("testing with MySQL")
-    folder = cleanup.enter_context(get_runtime().create_folder())
-    folder.chmod(0o755)  # the server may run as another user
-    system = launcher.identify(url)(folder, url=url)
-    if launcher is MySQL:
-        system.server_settings = ServerSettings({"performance-schema": "ON"})
-    cleanup.callback(system.stop)
-    system._start_supported()
-    return system

@@ -10,14 +10,18 @@ import re
 import struct
 from collections import deque
 from contextlib import closing
+from functools import partial
 from math import inf
 from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
+from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.mysql.diagnostics import Diagnostics
+from dscheck.testing.handlers.databases.mysql.footprints import SharedSchema, Tracker
 from dscheck.testing.handlers.databases.mysql.login import Capability, Login
 from dscheck.testing.handlers.databases.mysql.packets import (
+    FILE_REQUEST,
     Command,
     Reader,
     ServerStream,
@@ -72,9 +76,10 @@ class MysqlSession(Session):
     has_locked_tables: bool
     _may_hold_names: bool
 
-    def __init__(self, server: Server, waits: Waits, snapshot: Snapshot) -> None:
+    def __init__(self, server: Server, waits: Waits, snapshot: Snapshot, schema: SharedSchema) -> None:
         self.server, self.waits, self._snapshot = server, waits, snapshot
         self._socket, self.id = server.open_socket()
+        self._tracker = Tracker(schema, partial(server.has_read_view, self.id))
         self.is_paused = self._may_pause = False
         self.sleep: float | None = None
         self.next_request: Request | None = None
@@ -92,6 +97,8 @@ class MysqlSession(Session):
         """Those to a change of the user, which the client gets once its session is reset."""
         self._unsent: deque[str] = deque()
         """The remaining statements of a query."""
+        self._file: list[bytes] | None = None
+        """The packets for `LOAD DATA LOCAL`. They are fetched first, so that the statement is one step."""
         self._allows_several = self._is_lost = False
         self._reset_state()
 
@@ -119,12 +126,29 @@ class MysqlSession(Session):
                     self._unsent.extend(self._split(payload[1:].decode(errors="surrogateescape")))
                 else:
                     return self._interpret(payload)
+            if not self._fetch_file(self._unsent[0]):
+                return None
             text = self._unsent.popleft()
             sent_text = self.server.routines.rewrite(self.diagnostics.rewrite(text))
             return self._create_request(build_query(sent_text), text)
         except DscheckError as error:
             self._output += self._client.frame(build_error(1105, str(error)))
             raise
+
+    def _fetch_file(self, text: str) -> bool:
+        """Return whether the client has sent the file that a statement loads, or that needs none."""
+        if not self._login.capabilities & Capability.LOCAL_FILES:
+            return True
+        if self._file is None:
+            if (name := Statement(text).find_local_file()) is None:
+                return True
+            self._file = []
+            self._output += self._client.frame(FILE_REQUEST + name.encode(errors="surrogateescape"))
+        while not self._file or self._file[-1]:  # an empty packet ends it
+            if (payload := self._client.take()) is None:
+                return False
+            self._file.append(payload)
+        return True
 
     def take_output(self) -> bytes:
         output, self._output = self._output, bytearray()
@@ -151,6 +175,7 @@ class MysqlSession(Session):
         while self._temporary_tables:
             self.run_hidden(f"DROP TEMPORARY TABLE IF EXISTS `{self._temporary_tables.pop()}`")
         self.has_locked_tables = self._may_hold_names = False
+        self._tracker.release_all()
 
     def close(self) -> None:
         if self.id not in self.waits.clients:
@@ -200,12 +225,27 @@ class MysqlSession(Session):
     def read_reply(self, seconds: float | None) -> bool:
         try:
             while not self.reply.is_complete and (payload := self._stream.read(seconds)) is not None:
+                if payload.startswith(FILE_REQUEST) and not self.reply.payloads:
+                    self._send_file()
+                    continue
                 self.reply.add(payload)
                 if self.reply.is_complete:
                     self._follow_locks()
         except (OSError, EOFError):  # the caller may be serving another client
             self._is_lost = self.reply.is_complete = True
         return self.reply.is_complete
+
+    def _send_file(self) -> None:
+        if not self._file:
+            raise DscheckError(f"dscheck finds no file name in `{self._statement.text}`: give it in quotes")
+        self._stream.send_file(self._file)
+
+    def find_footprint(self, statement: Statement) -> Footprint:
+        """Call this once for each step, when its reply is complete."""
+        has_failed = bool(self.reply.error_code)
+        footprint = self._tracker.follow(statement, has_failed=has_failed, is_open=self._is_in_transaction)
+        # The end of a transaction may release these too.
+        return UNKNOWN if self.has_locked_tables or self._may_hold_names else footprint
 
     def find_named_lock(self) -> NamedLock:
         if not (lock := self._statement.find_named_lock()):
@@ -224,6 +264,7 @@ class MysqlSession(Session):
 
     def finish(self, payload: bytes, statement: Statement, reply: Reply) -> None:
         """Pass on the complete reply to a client's command."""
+        self._file = None
         if self._is_lost:
             raise EOFError
         if reply.error_code:
@@ -520,6 +561,9 @@ class _Request(Request):
         session.sleep = None
         session.disable_pauses()
         self.result = reply.describe(counts_rows=self._statement.is_write)
+        if self.is_step:
+            footprint = session.find_footprint(self._statement)
+            self.footprint = UNKNOWN if self._pauses else footprint
         if reply.changed_rows > 1 or (self._statement.locks_rows and len(reply.rows or ()) > 1):
             self.traits |= {Trait.SEVERAL_LOCKS}
         if self._has_hidden_transaction:
@@ -541,7 +585,8 @@ class _Commit(Request):
 
     def send(self) -> None:
         self._session.waits.settle(is_patient=self.is_in_test)
-        self._session.call(build_query(_COMMIT), Statement("COMMIT"))
+        self._session.call(build_query(_COMMIT), commit := Statement("COMMIT"))
+        self.footprint = self._session.find_footprint(commit)
 
     def poll(self) -> bool:
         return True

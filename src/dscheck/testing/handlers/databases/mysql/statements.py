@@ -20,7 +20,7 @@ _LOCAL: Final = re.compile(
 _MAY_END_TRANSACTION: Final = re.compile(
     r"(BEGIN( WORK)?|START TRANSACTION( READ \w+)?)$|(COMMIT|ROLLBACK)\b|SET [^(]*\bAUTOCOMMIT\b[^(]*$"
 )
-_WRITE: Final = re.compile(r"(SET STATEMENT .*? FOR )?(INSERT|UPDATE|DELETE|REPLACE)\b")
+_WRITE: Final = re.compile(r"(SET STATEMENT .*? FOR )?(INSERT|UPDATE|DELETE|REPLACE|LOAD (DATA|XML))\b")
 _COMMITS_FIRST: Final = re.compile(
     r"(CREATE( OR REPLACE)?( UNIQUE)?|DROP|ALTER|RENAME) (TABLE|INDEX|VIEW)\b|(TRUNCATE|LOCK)\b"
     r"|START TRANSACTION\b.*\bSNAPSHOT\b"
@@ -106,6 +106,13 @@ class Statement:
         matches = re.finditer(rf"{_NAME}(\s*\.)?", self._masked)
         return {self.text[match.start(1) : match.end(1)].strip("`") for match in matches if match[2]}
 
+    def find_local_file(self) -> str | None:
+        """Return the name of the client's file that it loads."""
+        match = re.match(r"""\s*LOAD\s[\w\s]*\bLOCAL\s+INFILE\s*(['"])([_'"]*)\1""", self._masked)
+        if not match:
+            return None
+        return re.sub(rf"\\(.)|{match[1]}({match[1]})", r"\1\2", self.text[match.start(2) : match.end(2)])
+
     def find_timeout(self) -> float | None:
         """Return its own limit on waiting for a row or a table."""
         match = re.search(r"\bNOWAIT\b|(?:\bWAIT |LOCK_WAIT_TIMEOUT ?= ?)(\d+)", self.code)
@@ -150,6 +157,11 @@ def bind(text: str, values: list[str]) -> str:
         result += text[start : mark.start()] + value
         start = mark.end()
     return result + text[start:]
+
+
+def split_words(text: str) -> set[str]:
+    """Return the words in ASCII, which are the same in each client's encoding."""
+    return set(re.findall(r"[a-z_][a-z0-9_]*", text.lower()))
 
 
 def _is_local_expression(code: str) -> bool:

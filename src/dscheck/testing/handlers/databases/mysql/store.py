@@ -9,6 +9,7 @@ from functools import partial
 from dscheck.common.errors import DscheckError
 from dscheck.recording.systems.databases.mariadb import MariaDB, MySQL
 from dscheck.testing.handlers.databases.base import SqlServerStore, Table
+from dscheck.testing.handlers.databases.mysql.footprints import SharedSchema
 from dscheck.testing.handlers.databases.mysql.server import Server
 from dscheck.testing.handlers.databases.mysql.session import MysqlSession
 from dscheck.testing.handlers.databases.mysql.snapshot import Snapshot
@@ -24,8 +25,9 @@ class MariadbStore(SqlServerStore):
             server = Server(MariaDB if self.server_url else self._choose_launcher(), self.server_url, cleanup)
         except DscheckError as error:
             raise error.with_traceback(None) from None  # pytest would print the URL as an argument
-        self._snapshot = Snapshot(server)
-        port = get_relay().listen(self, partial(MysqlSession, server, Waits(server), self._snapshot), cleanup)
+        self._snapshot, self._schema = Snapshot(server), SharedSchema(self.footprints)
+        create_session = partial(MysqlSession, server, Waits(server), self._snapshot, self._schema)
+        port = get_relay().listen(self, create_session, cleanup)
         login = f"{server.name}:{server.client_password}".removesuffix(":")
         return f"mysql://{login}@{HOST}:{port}/{server.name}"
 
@@ -44,6 +46,10 @@ class MariadbStore(SqlServerStore):
         if any(session.has_locked_tables for session in self._list_sessions()):
             raise DscheckError("dscheck cannot read the data after LOCK TABLES: end it with UNLOCK TABLES")
         return self._snapshot.read()
+
+    def enable_footprints(self) -> None:
+        super().enable_footprints()
+        self._schema.schema = self._snapshot.read_schema()
 
     def skip_ids(self) -> None:
         has_transactions = any(session.may_hold_tables for session in self._list_sessions())

@@ -6,6 +6,7 @@ backend, and whose replies the client does not get.
 * `store`: creates the database, and saves, reads and restores it.
 * `schema`: lists the objects of the database, and drops new ones.
 * `tables`: reads and rewrites tables and sequences.
+* `large_tables`: finds the changed rows of a large table.
 * `server`: logs in to the server, and keeps backends for reuse.
 * `backend`: sends messages, and collects their replies.
 * `session`: a client's login, and its cancel requests.
@@ -13,6 +14,7 @@ backend, and whose replies the client does not get.
 * `transaction`: decides which statements are steps.
 * `prepared`: follows prepared statements and portals.
 * `exchange`: one request, with its timeouts.
+* `footprints`: asks the server what a statement has touched.
 * `routines`: adds pauses to PL/pgSQL.
 * `blocking`: finds blocked backends and deadlocks.
 * `statements`: splits and classifies SQL.

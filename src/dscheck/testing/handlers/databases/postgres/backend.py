@@ -35,6 +35,8 @@ _LAST_REPLIES: Final = {
     *(Reply.COMPLETE, Reply.EMPTY, Reply.SUSPENDED),
 }
 """In the extended protocol, one of these ends the reply to each message."""
+_DROPS_PREPARED: Final = (b"DISCARD ALL\0", b"DEALLOCATE ALL\0")
+"""The tags of the commands that remove all prepared statements."""
 _READ_SIZE: Final = 1 << 16
 
 
@@ -118,6 +120,8 @@ class Backend:
 
     def _add_reply(self, message: Message) -> None:
         self.replies.append(message)
+        if message.kind == Reply.COMPLETE and message.body in _DROPS_PREPARED:
+            self._prepared.clear()
         if message.kind == Reply.COPY_IN:
             self.is_busy, self.is_copying = False, True
         elif message.kind == Reply.ERROR:
@@ -160,6 +164,14 @@ class Backend:
     def run_hidden(self, *statements: str) -> list[str]:
         """Run statements in the client's transaction, which stays open even if it is implicit."""
         return self.run([message for sql in statements for message in _build_hidden(sql)])
+
+    def run_hidden_prepared(self, sql: str) -> list[str]:
+        """Like `run_hidden`, but the server keeps the plan."""
+        definition: list[Message] = []
+        if sql not in self._prepared:
+            name = f"{HIDDEN_NAME}{len(self._prepared)}"
+            definition, self._prepared[sql] = build_parse(name, sql), build_execute(name)
+        return self.run([*definition, *self._prepared[sql]])
 
     def close(self) -> None:
         self.is_closed, self.is_busy = True, False

@@ -14,8 +14,10 @@ from typing import Final, TypeVar
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
+from dscheck.testing.handlers.databases.footprints import SNAPSHOT, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.postgres.backend import HIDDEN_NAME, Backend
 from dscheck.testing.handlers.databases.postgres.exchange import Exchange, parse_duration
+from dscheck.testing.handlers.databases.postgres.footprints import Tracker
 from dscheck.testing.handlers.databases.postgres.messages import (
     SYNC,
     Message,
@@ -78,6 +80,7 @@ class Conversation:
         self._server, self._input = server, buffer
         self._output: list[Message] = []
         self._transaction = Transaction()
+        self._tracker = Tracker(server.catalog, backend)
         self._is_ready = True
         """Whether the client has got a ReadyForQuery since its last request."""
         self._is_used = False
@@ -150,8 +153,20 @@ class Conversation:
     def _serve_sync(self) -> Requests[None]:
         exchange = Exchange(self._server, self.backend, [SYNC], "COMMIT (automatic)")
         exchange.is_step = self._transaction.may_have_written and not self._transaction.is_block
-        yield from self._perform(exchange)
+        if self._transaction.is_block:
+            yield from self._perform(exchange)
+        else:
+            yield from self._commit(exchange)
         self._output += exchange.replies
+
+    def _commit(self, exchange: Exchange) -> Requests[None]:
+        """Make an automatic commit. A view may hide a write, so even one that is no step has a footprint."""
+        if self._transaction.has_steps:
+            footprint = self._tracker.predict_commit()
+            exchange.find_footprint = lambda _: footprint
+            if not exchange.is_step:
+                self._server.footprints.add(footprint)
+        yield from self._perform(exchange)
 
     def _serve_query(self, sql: str) -> Requests[None]:
         if self._transaction.has_statements and not self._transaction.is_block:  # a pipeline without its Sync
@@ -176,7 +191,14 @@ class Conversation:
     def _needs_block(self, statement: Statement) -> bool:
         if statement.kind is Kind.OTHER or self._may_commit(statement):
             return False
+        if self._is_observed(statement):  # its locks must outlast it
+            return True
         return self._may_write(statement) or self._can_suspend_timeouts(statement, statement.sql)
+
+    def _is_observed(self, statement: Statement) -> bool:
+        """Return whether hidden statements may ask the server for the footprint of a statement."""
+        is_ordinary = statement.kind in (Kind.QUERY, Kind.WRITE) and not statement.has("^copy")
+        return is_ordinary and self._server.footprints.is_enabled
 
     def _may_commit(self, statement: Statement) -> bool:
         is_at_top = statement.kind is Kind.CALL and not self._transaction.is_block
@@ -213,7 +235,7 @@ class Conversation:
         exchange = Exchange(self._server, self.backend, [build_query("COMMIT")], "COMMIT (automatic)")
         exchange.is_step = self._transaction.may_have_written and not self._transaction.has_failed
         last_reply = self._output.pop()
-        yield from self._perform(exchange)
+        yield from self._commit(exchange)
         self._output += [last_reply if reply.kind == Reply.COMPLETE else reply for reply in exchange.replies]
 
     def _execute(self, messages: Sequence[Message], portal: Portal) -> Requests[Exchange]:
@@ -223,9 +245,14 @@ class Conversation:
         exchange.columns = portal.columns
         if self._is_step(statement):
             exchange.is_step, exchange.traits = True, self._list_traits(statement)
-            exchange.before = partial(self._transaction.begin_step, self.backend)
+            exchange.before = partial(self._begin_step, statement)
+            exchange.find_footprint = partial(self._find_footprint, statement)
             exchange.may_write = self._may_write(statement)
             exchange.suspends_timeouts = self._can_suspend_timeouts(statement, portal.text)
+        elif statement.kind is Kind.CONSTANT and (
+            self._transaction.is_block or messages[-1].kind != Sent.QUERY
+        ):
+            self._server.footprints.add(SNAPSHOT)
         self._transaction.may_have_written |= self._may_write(statement)
         self._follow_session(statement, portal.text)
         yield from self._perform(exchange)
@@ -235,6 +262,22 @@ class Conversation:
         if not exchange.has_failed:
             self._transaction = self._transaction.follow(statement)
         return exchange
+
+    def _begin_step(self, statement: Statement) -> None:
+        if not self._transaction.has_steps:
+            self._tracker.begin_transaction()
+        self._transaction.begin_step(self.backend)
+        if self._is_observed(statement):
+            self._tracker.prepare()
+
+    def _find_footprint(self, statement: Statement, exchange: Exchange) -> Footprint:
+        if statement.kind in (Kind.END, Kind.ROLLBACK_TO):
+            return self._tracker.predict_commit()
+        if not self._is_observed(statement):
+            return UNKNOWN
+        return self._tracker.observe(
+            is_suspended=any(one.kind == Reply.SUSPENDED for one in exchange.replies)
+        )
 
     def _copy(self) -> Requests[Exchange]:
         """Send all data of a `COPY FROM STDIN` as one step."""
@@ -255,6 +298,8 @@ class Conversation:
         while self.backend.is_paused:
             exchange.prepare_next_step()
             yield exchange
+        if exchange.is_step and exchange.footprint.is_unknown:
+            self._tracker.lose_track()
         if self.backend.is_closed:
             self._output += exchange.replies
             raise EOFError
@@ -329,6 +374,11 @@ class Conversation:
             raise EOFError
         return 0 < limit <= seconds
 
+    def note_close(self) -> None:
+        self._server.footprints.add(
+            self._tracker.predict_close(is_in_transaction=self._transaction.has_steps)
+        )
+
     def abort(self) -> None:
         """Roll back. A client that is in a transaction block gets a new one, since it will send no BEGIN."""
         if not self._is_used:
@@ -340,6 +390,7 @@ class Conversation:
         self.backend.run_hidden(*rollback, "SELECT pg_advisory_unlock_all()", "DISCARD SEQUENCES", *rollback)
         self.backend.run([SYNC])
         self._transaction = Transaction(is_block)
+        self._tracker = Tracker(self._server.catalog, self.backend)
         self._is_used = self._has_advisory_locks = False
 
     def forget_dropped_objects(self) -> None:

@@ -15,6 +15,7 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
+from dscheck.testing.handlers.databases.footprints import Footprint
 from dscheck.testing.handlers.databases.postgres import blocking
 from dscheck.testing.handlers.databases.postgres.backend import Backend
 from dscheck.testing.handlers.databases.postgres.messages import (
@@ -56,6 +57,8 @@ class Exchange(Request):
         self.columns = Columns()
         self.before: Callable[[], None] | None = None
         """Runs hidden statements when the request's turn has come."""
+        self.find_footprint: Callable[[Exchange], Footprint] | None = None
+        """It is called if the request has succeeded in a single step."""
         self.suspends_timeouts = self.may_write = False
         self.is_canceled = False
         self.replies: list[Message] = []
@@ -227,5 +230,8 @@ class Exchange(Request):
         if self.may_write and count_rows(self.replies) > 1:
             self.traits |= {Trait.SEVERAL_LOCKS}
         if not self.has_failed:
+            is_single_step = not self._pauses and Trait.SEVERAL_STATEMENTS not in self.traits
+            if self.find_footprint and is_single_step:
+                self.footprint = self.find_footprint(self)
             for name, seconds in self._timeouts.items():
                 self._backend.run_hidden(f"SET LOCAL {name} = {round(seconds * 1000)}")

@@ -17,7 +17,9 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.systems.databases.postgres import Postgres
+from dscheck.testing.handlers.databases.footprints import FootprintLog
 from dscheck.testing.handlers.databases.postgres.backend import Backend, ServerError
+from dscheck.testing.handlers.databases.postgres.footprints import Catalog
 from dscheck.testing.handlers.databases.postgres.messages import SYNC, Message, Sent, build_parse, read_error
 from dscheck.testing.handlers.databases.postgres.routines import Routines
 
@@ -43,6 +45,8 @@ _ADMIN_SETTINGS: Final = {
     "synchronize_seqscans": "off",
     "synchronous_commit": "off",
 }
+_CLIENT_DEFAULTS: Final = "-c max_parallel_workers_per_gather=0"
+"""Parallel workers return rows in a varying order, and their scans are missing from footprints."""
 _SELECT_BUILT_IN_NAMES: Final = """
     SELECT proname FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace
     UNION SELECT word FROM pg_get_keywords() WHERE catcode <> 'U' OR word IN ('by', 'filter', 'over')"""
@@ -53,8 +57,8 @@ _OLDEST_VERSION: Final = 14
 class Server:
     """Creates the database. Closing `cleanup` drops it."""
 
-    def __init__(self, system: Postgres, cleanup: ExitStack) -> None:
-        self._system = system
+    def __init__(self, system: Postgres, footprints: FootprintLog, cleanup: ExitStack) -> None:
+        self._system, self.footprints = system, footprints
         self.is_private = not system.schema_name
         self.database = f"dscheck_{token_hex(6)}"
         self.password = token_hex(16)
@@ -75,7 +79,7 @@ class Server:
         self.admin = cleanup.enter_context(closing(self._open_backend(_ADMIN_SETTINGS)))
         """The backend for dscheck's own statements."""
         cleanup.callback(self.retire_backends)
-        self.routines = Routines(self.admin)
+        self.routines, self.catalog = Routines(self.admin), Catalog(self.admin)
         self.built_in_names = frozenset(self.admin.query(_SELECT_BUILT_IN_NAMES))
 
     def _connect(self, **options: Any) -> Any:
@@ -95,7 +99,7 @@ class Server:
     def _open_backend(self, parameters: Mapping[str, str]) -> Backend:
         settings = dict(parameters)
         keywords = {name: settings.pop(name, None) for name in ("application_name", "client_encoding")}
-        options = [self._options, settings.pop("options", "")]
+        options = [_CLIENT_DEFAULTS, self._options, settings.pop("options", "")]
         options += ["-c " + re.sub(r"[\\\s]", r"\\\g<0>", "=".join(pair)) for pair in settings.items()]
         keywords |= {"options": " ".join(options), "sslmode": "disable", "gssencmode": "disable"}
         with self._system.explain_errors():

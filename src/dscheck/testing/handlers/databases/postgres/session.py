@@ -64,6 +64,7 @@ class PostgresSession(Session):
     def close(self) -> None:
         if self.conversation:
             del self._sessions[self._cancel_key]
+            self.conversation.note_close()
             self._server.release(self.conversation.backend)
 
     def _serve(self) -> Requests[None]:

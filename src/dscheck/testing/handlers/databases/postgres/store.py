@@ -13,9 +13,8 @@ from urllib.parse import quote
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
 from dscheck.common.simplifications import simplification
-from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.postgres import Postgres
-from dscheck.recording.systems.server_settings import ServerSettings
+from dscheck.recording.systems.launching import launch
 from dscheck.testing.handlers.databases.base import SqlServerStore, Table, Trait
 from dscheck.testing.handlers.databases.postgres.backend import Backend, ServerError
 from dscheck.testing.handlers.databases.postgres.schema import Schema, read_version
@@ -57,7 +56,7 @@ class PostgresStore(SqlServerStore):
     def open(self, cleanup: ExitStack) -> str:
         require_posix("testing with PostgreSQL")
         try:
-            self._server = server = Server(self._start(cleanup), cleanup)
+            self._server = server = Server(self._start(cleanup), self.footprints, cleanup)
         except DscheckError as error:
             error.__context__ = None  # the frames of both may have the password
             raise error.with_traceback(None) from None
@@ -72,13 +71,7 @@ class PostgresStore(SqlServerStore):
             system = Postgres(Path(), url=self.server_url)
             system._require_valid_url()
             return system
-        folder = cleanup.enter_context(get_runtime().create_folder())
-        folder.chmod(0o755)  # the server may run as another user
-        system = Postgres(folder)
-        system.server_settings = ServerSettings(_PRIVATE_SETTINGS)
-        cleanup.callback(system.stop)
-        system._start_supported()
-        return system
+        return launch(Postgres, cleanup, settings=_PRIVATE_SETTINGS)
 
     @contextmanager
     def _administer(self, action: str) -> Iterator[Backend]:
@@ -118,6 +111,7 @@ class PostgresStore(SqlServerStore):
                     with suppress(ConnectionError):  # its client gets the error with its next request
                         session.conversation.forget_dropped_objects()
                 self._schema.restore()
+                self._server.catalog.clear_cache()
                 if self._server.has_new_defaults:
                     self._server.retire_backends()
             self._data.restore()
@@ -125,6 +119,16 @@ class PostgresStore(SqlServerStore):
             if self._restores % _VACUUM_INTERVAL == 0:
                 admin.query(_VACUUM)
             self._schema_version = read_version(admin)
+
+    @property
+    def has_moved_rows(self) -> bool:
+        return self._data.has_moved_rows
+
+    def restore_row_order(self) -> None:
+        if self.has_moved_rows:
+            with self._administer("restore") as admin:
+                self._data.restore_row_order()
+                self._schema_version = read_version(admin)
 
     def read(self) -> list[Table]:
         with self._administer("read") as admin:

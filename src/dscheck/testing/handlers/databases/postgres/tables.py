@@ -1,7 +1,7 @@
 """Reads and rewrites the data of tables and sequences.
 
 A changed table is truncated and filled again. `DELETE` would be faster, but would leave gaps for later rows,
-so that a query without `ORDER BY` would not repeat.
+so that a query without `ORDER BY` would not repeat. Only `large_tables` accept that.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Table, parse_json
 from dscheck.testing.handlers.databases.postgres.backend import Backend
+from dscheck.testing.handlers.databases.postgres.large_tables import MIN_ROWS, Changes, LargeTable
 from dscheck.testing.handlers.databases.postgres.messages import FIRST_USER_OID
 from dscheck.testing.handlers.databases.postgres.values import quote
 
@@ -47,6 +48,7 @@ _SELECT_SWITCHES: Final = f"""
     ) r (owner, kind, name, mode) JOIN pg_class c ON c.oid = owner
     WHERE mode IN ('O', 'A') AND relkind IN ('r', 'p')"""
 """For each trigger, and each rule for `INSERT`, the statements that switch it off and on."""
+_SELECT_PLACES: Final = "WITH new (place) AS ({} RETURNING ctid) SELECT string_agg(place::text, ' ') FROM new"
 _SELECT_SNAPSHOT: Final = "SELECT pg_current_snapshot()"
 _SKIP_IDS: Final = """
     SELECT setval(id, target::bigint) FROM (
@@ -80,7 +82,12 @@ class Data:
         self._sequences = [relation for relation in relations if relation.kind == _SEQUENCE]
         self._versions = self._read_versions(relations)
         self._contents = {one: self._read_table(one) for one in relations if one.kind != _SEQUENCE}
-        self._inserts = {table: self._build_insert(table) for table in tables}
+        self._columns = {table: admin.query(_SELECT_COLUMNS.format(table.oid))[0] for table in tables}
+        self._texts = {table: self._read_texts(table) for table in tables}
+        self._inserts = {table: self._build_insert(table, self._texts[table]) for table in tables}
+        self._large: dict[_Relation, LargeTable] = {}
+        self._changes: dict[_Relation, Changes | None] = {}
+        """What the last `read` found in the large tables."""
         self._set_flags = {table: admin.query(_SELECT_FLAGS.format(table.oid)) for table in tables}
         self._switches = [json.loads(row) for row in admin.query(_SELECT_SWITCHES)]
         self._changed_at: dict[str, list[_Relation]] = {}
@@ -95,14 +102,33 @@ class Data:
         relations = [relation for relation in _parse_relations(listing) if relation.kind != _SEQUENCE]
         changed = self._find_changed([relation for relation in relations if relation in self._contents])
         self._changed_at = {snapshot: changed}
+        self._changes = {
+            table: self._large[table].find_changes() for table in changed if table in self._large
+        }
         unchanged = self._contents.keys() - changed
-        return [self._contents[one] if one in unchanged else self._read_table(one) for one in relations]
+        return [self._contents[one] if one in unchanged else self._read_changed(one) for one in relations]
+
+    def _read_changed(self, relation: _Relation) -> Table:
+        if changes := self._changes.get(relation):
+            return Table(self._contents[relation].name, self._large[relation].apply(changes))
+        return self._read_table(relation)
+
+    @property
+    def has_moved_rows(self) -> bool:
+        return any(table.has_moved_rows for table in self._large.values())
+
+    def restore_row_order(self) -> None:
+        self._rewrite([relation for relation, table in self._large.items() if table.has_moved_rows])
 
     def restore(self) -> None:
         [snapshot] = self._admin.query_prepared(_SELECT_SNAPSHOT)
         if (changed := self._changed_at.get(snapshot)) is None:
-            changed = self._find_changed(list(self._contents))
-        self._rewrite([relation for relation in changed if relation.kind == _TABLE])
+            changed, self._changes = self._find_changed(list(self._contents)), {}
+        for table in changed:
+            if changes := self._changes.get(table):
+                self._restore_rows(table, changes)
+        self._rewrite([one for one in changed if one.kind == _TABLE and not self._changes.get(one)])
+        self._changed_at, self._changes = {}, {}
         for relation in changed:
             if relation.kind == _MATERIALIZED_VIEW:
                 self._refresh(relation)
@@ -110,7 +136,7 @@ class Data:
             self._admin.query(f"SELECT setval({sequence.oid}, {self._versions[sequence]})")
 
     def _read_table(self, relation: _Relation) -> Table:
-        [rows] = self._admin.query(f"SELECT json_agg(t.*) FROM ONLY {relation.name} t")
+        [rows] = self._admin.query(f"SELECT json_agg(t.* ORDER BY ctid) FROM ONLY {relation.name} t")
         return Table(relation.name.removeprefix("public.").replace('"', ""), parse_json(rows or "[]"))
 
     def _read_versions(self, relations: Sequence[_Relation]) -> dict[_Relation, str]:
@@ -127,15 +153,19 @@ class Data:
         versions = self._read_versions(relations)
         return [relation for relation in relations if versions[relation] != self._versions[relation]]
 
-    def _build_insert(self, table: _Relation) -> str:
-        """Return the statement that inserts a table's present rows in their order; nothing if it is empty."""
-        columns, rows = self._admin.query(
-            _SELECT_COLUMNS.format(table.oid),
-            f"SELECT array_agg((t.*)::text ORDER BY ctid) FROM ONLY {table.name} t",
-        )
+    def _read_texts(self, table: _Relation) -> list[str]:
+        [texts] = self._admin.query(f"SELECT json_agg((t.*)::text ORDER BY ctid) FROM ONLY {table.name} t")
+        return list(json.loads(texts or "[]"))
+
+    def _build_insert(self, table: _Relation, texts: Sequence[str]) -> str:
+        """Return the statement that inserts these rows in their order; nothing if there are none."""
+        if not texts:
+            return ""
+        columns = self._columns[table]
         target = f"{table.name} ({columns})" if columns else table.name
-        source = f"SELECT {columns} FROM unnest({quote(rows)}::{table.name}[])"
-        return f"INSERT INTO {target} OVERRIDING SYSTEM VALUE {source}" if rows else ""
+        items = ",".join('"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"' for text in texts)
+        source = f"SELECT {columns} FROM unnest({quote('{' + items + '}')}::{table.name}[])"
+        return f"INSERT INTO {target} OVERRIDING SYSTEM VALUE {source}"
 
     def _refresh(self, view: _Relation) -> None:
         self._admin.query(f"REFRESH MATERIALIZED VIEW {view.name}")
@@ -154,12 +184,16 @@ class Data:
         if admin.settings["is_superuser"] == "on":
             # Without these flags, the server sees no triggers, rules or foreign keys. So the tables that
             # refer to these need not be truncated too.
-            admin.query(
+            large = [table for table in tables if len(self._texts[table]) >= MIN_ROWS]
+            places = admin.query(
                 *(_CLEAR_FLAGS.format(table.oid) for table in tables if self._set_flags[table]),
                 truncate,
-                *(self._inserts[table] for table in tables),
+                *(self._inserts[table] for table in tables if table not in large),
+                *(_SELECT_PLACES.format(self._inserts[table]) for table in large),
                 *(statement for table in tables for statement in self._set_flags[table]),
             )
+            for table, text in zip(large, places, strict=True):
+                self._large[table] = LargeTable(admin, table.name, self._contents[table].rows, text.split())
         else:
             admin.query("BEGIN", *(disable for disable, _ in self._switches), f"{truncate} CASCADE")
             tables = self._find_changed(list(self._inserts))
@@ -168,3 +202,15 @@ class Data:
                 admin.query(f"WITH {', '.join(inserts)} SELECT 1", "SET CONSTRAINTS ALL IMMEDIATE")
             admin.query(*(enable for _, enable in self._switches), "COMMIT")
         self._versions |= self._read_versions(tables)
+
+    def _restore_rows(self, table: _Relation, changes: Changes) -> None:
+        large, indexes = self._large[table], sorted(changes.removed)
+        insert = self._build_insert(table, [self._texts[table][index] for index in indexes])
+        places = self._admin.query(
+            _CLEAR_FLAGS.format(table.oid),
+            f"DELETE FROM ONLY {table.name} WHERE {large.is_new}",
+            f"{insert} RETURNING ctid" if insert else "",
+            *self._set_flags[table],
+        )
+        large.note_restored(indexes, places)
+        self._versions |= self._read_versions([table])

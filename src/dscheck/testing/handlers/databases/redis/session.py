@@ -10,8 +10,10 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
+from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint, FootprintLog
 from dscheck.testing.handlers.databases.redis import commands
 from dscheck.testing.handlers.databases.redis.clock import Clock
+from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.protocol import Connection, Error, Message, take_message
 from dscheck.testing.handlers.databases.sessions import Request, Session
@@ -29,6 +31,8 @@ class Server:
 
     admin: Connection
     guard: Guard | None
+    footprints: FootprintLog
+    commands: Commands
     clock: Clock = field(default_factory=Clock)
     scripts: dict[bytes, bytes] = field(default_factory=dict)
     """The source of the clients' scripts, by hash."""
@@ -94,6 +98,17 @@ class RedisSession(Session):
 
     def has_intact_watch(self) -> bool:
         return bool(self._watched_keys) and _WATCHED_KEY_CHANGED not in self.read_flags()
+
+    def find_footprint(self, command: _Command) -> Footprint:
+        """Call this before the command is sent."""
+        if not self.server.footprints.is_enabled:
+            return UNKNOWN
+        if self.queue is None:
+            return self.server.commands.find_footprint(command.words)
+        footprint = Footprint(reads=frozenset(self._watched_keys))
+        for queued in self.queue:
+            footprint |= self.server.commands.find_footprint(queued.words)
+        return footprint
 
     def renew_watch(self) -> None:
         """Make the server forget that dscheck has touched the watched keys."""
@@ -225,6 +240,8 @@ class _Command(Request):
 
     def send(self) -> None:
         session, guard = self._session, self._session.server.guard
+        if self.is_step:
+            self.footprint = session.find_footprint(self)
         self.sent_words = session.server.clock.translate(self.sent_words, is_queued=session.queue is not None)
         with guard.adopt_new_keys() if guard and self._runs_script else nullcontext():
             session.connection.send(self.sent_words)

@@ -9,14 +9,14 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
 from dscheck.common.redaction import redact
 from dscheck.common.simplifications import simplification
-from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.connecting import find_advice
 from dscheck.recording.systems.effects import NoEffect
 from dscheck.recording.systems.key_value.redis import Redis, Valkey
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys
+from dscheck.recording.systems.launching import launch
 from dscheck.recording.systems.programs import require_supported
-from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.testing.handlers.databases.base import RelayedStore, Table, Trait
+from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.keys import Keys
 from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
@@ -114,7 +114,7 @@ class RedisStore(RelayedStore):
             raise DscheckError(f"{label}: {error}") from None
         if guard:
             cleanup.callback(guard.remove_own_keys)
-        return Server(admin, guard)
+        return Server(admin, guard, self.footprints, Commands(admin))
 
     def _connect(self) -> Connection:
         endpoint = self._endpoint
@@ -152,8 +152,5 @@ def _start_private_server(cleanup: ExitStack) -> str:
     if not (which("redis-server") or which("valkey-server")):
         raise DscheckError('database("redis") needs a server: install redis-server, or give the URL of one')
     launcher = Redis if which("redis-server") else Valkey
-    system = launcher(cleanup.enter_context(get_runtime().create_folder()))
-    system.server_settings = ServerSettings({"appendonly": "no", "save": ""})
-    cleanup.callback(system.stop)
-    system._start_supported()
+    system = launch(launcher, cleanup, settings={"appendonly": "no", "save": ""})
     return f"redis://{HOST}:{system.ports[0]}"

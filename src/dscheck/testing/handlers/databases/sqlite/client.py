@@ -15,6 +15,8 @@ from weakref import WeakSet
 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store, Trait
+from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
+from dscheck.testing.handlers.databases.sqlite.footprints import FILE_LOCK, find_footprint
 from dscheck.testing.handlers.databases.sqlite.locks import (
     Wait,
     is_busy,
@@ -82,8 +84,12 @@ class Client:
         self.store = file.store
         self.cursors: WeakSet[sqlite3.Cursor] = WeakSet()
         self.trace_callback: Callable[[str], object] | None = None
+        self.uncommitted = NOTHING
+        """The footprint of its writes since it has taken its lock."""
         self._may_have_new_log = True
         """After a change to WAL mode, the first `has_lock` reads. A transaction would keep that lock."""
+        self._has_waited = False
+        """Whether its last step was blocked."""
         self._file, self._connection = file, connection
         self._owner = get_ident() if check_same_thread else None
 
@@ -94,6 +100,9 @@ class Client:
                 "SQLite objects created in a thread can only be used in that same thread. The object was "
                 f"created in thread id {self._owner} and this is thread id {get_ident()}."
             )
+        if current_caller.get() is Caller.USER:  # an SQL function runs a statement
+            self.uncommitted = UNKNOWN
+            self.store.footprints.add(UNKNOWN)
         note_request(self)
 
     def run(self, kind: Kind, text: str, attempt: Callable[[], str | None]) -> Step | None:
@@ -121,16 +130,32 @@ class Client:
             return None
         if self._query("PRAGMA busy_timeout") == [(0,)]:
             self.store.note(Trait.NO_BUSY_TIMEOUT)
-        wait = partial(self._wait, step)
+        wait, self._has_waited = partial(self._wait, step), False
         if kind is Kind.WAL_CHECKPOINT and not self.has_lock():
             wait_for_checkpoint(self.store.path, text, wait)
         try:
             result = self._repeat_while_busy(wait, kind, attempt)
         except Exception as error:
-            _end(step, f"error: {error}")
+            self.uncommitted = UNKNOWN
+            _end(step, f"error: {error}", UNKNOWN)
             raise
-        _end(step, result or "")
+        _end(step, result or "", self._find_footprint(kind, text))
         return step
+
+    def _find_footprint(self, kind: Kind, text: str) -> Footprint:
+        """Return the footprint of a statement that has succeeded."""
+        # A wait may hold a lock that stops all readers. So does an exclusive transaction.
+        is_ordinary = not self._has_waited and self._connection.isolation_level != "EXCLUSIVE"
+        if not (self.store.footprints.is_enabled and is_ordinary):
+            footprint = UNKNOWN
+        elif kind is Kind.END:
+            footprint = FILE_LOCK | self.uncommitted
+        elif kind in (Kind.ACCESS, Kind.RETURNING):
+            footprint = find_footprint(self._query, text)
+        else:
+            footprint = UNKNOWN
+        self.uncommitted |= footprint._replace(reads=frozenset())
+        return footprint
 
     def has_lock(self) -> bool:
         """Return whether a transaction or an unfinished query has begun to read or write the file."""
@@ -206,6 +231,7 @@ class Client:
 
     def _wait(self, step: Step, is_ready: Callable[[], bool]) -> bool:
         [(milliseconds,)] = self._query("PRAGMA busy_timeout")
+        self._has_waited = True
         return bool(milliseconds) and step.wait(is_ready, milliseconds / 1_000)
 
     def _is_alone(self) -> bool:
@@ -228,9 +254,9 @@ class Client:
             return cursor.execute(sql).fetchall()
 
 
-def _end(step: Step, result: str) -> None:
+def _end(step: Step, result: str, footprint: Footprint) -> None:
     try:
-        step.end(result)
+        step.end(result, footprint)
     except ReplyLost:
         error = sqlite3.OperationalError("disk I/O error (dscheck has dropped the reply)")
         error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_IOERR, "SQLITE_IOERR"

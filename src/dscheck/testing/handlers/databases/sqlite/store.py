@@ -14,8 +14,10 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.simplifications import simplification
 from dscheck.testing.handlers.databases.base import Store, Table, Trait
+from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
 from dscheck.testing.handlers.databases.sqlite.client import SharedFile
 from dscheck.testing.handlers.databases.sqlite.connections import connect
+from dscheck.testing.handlers.databases.sqlite.footprints import FILE_LOCK
 from dscheck.testing.handlers.databases.sqlite.interception import connect_directly, install, intercept
 from dscheck.testing.handlers.databases.sqlite.tables import TableReader
 
@@ -31,6 +33,8 @@ class SqliteStore(Store):
         self._file = SharedFile(self)
         self._reader = TableReader()
         self._was_wal = False
+        self._holders: dict[int, Footprint] = {}
+        """By their ids, the clients that had a lock at the last `take_footprint`, with their writes."""
         install()  # not in `open`: `sqlite3.connect(db.path)` looks up the function before it opens the store
 
     def open(self, cleanup: ExitStack) -> str:
@@ -69,6 +73,19 @@ class SqliteStore(Store):
     def read(self) -> list[Table]:
         with self._connect("read") as connection:
             return self._reader.read(connection)
+
+    def take_footprint(self) -> Footprint:
+        """Add the locks that were taken or released. A query keeps its lock until its last row is fetched."""
+        holders = {}
+        for client in list(self._file.clients):
+            if client.has_lock():
+                holders[id(client)] = client.uncommitted
+            else:
+                client.uncommitted = NOTHING
+        for key in holders.keys() ^ self._holders.keys():
+            self.footprints.add(FILE_LOCK | self._holders.get(key, NOTHING))
+        self._holders = holders
+        return super().take_footprint()
 
     @simplification("no statement finds the file locked by one that is running", remedy="set a busy timeout")
     def _locks_only_between_statements(self) -> bool:

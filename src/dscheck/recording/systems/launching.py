@@ -1,0 +1,29 @@
+"""Starts a built-in system for a caller outside of a test run, as `@interleavings` is."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import ExitStack
+from typing import TypeVar
+
+from dscheck.recording.runtime import get_runtime
+from dscheck.recording.systems.server_settings import ServerSettings
+from dscheck.recording.systems.system import System
+
+_System = TypeVar("_System", bound=System)
+
+
+def launch(
+    cls: type[_System], cleanup: ExitStack, *, url: str = "", settings: Mapping[str, str] | None = None
+) -> _System:
+    """Start a private server with these settings, or reserve a schema at `url`. Closing `cleanup` ends that.
+
+    Unlike `System.started`, it leaves the handlers of signals alone. Raises DscheckError.
+    """
+    folder = cleanup.enter_context(get_runtime().create_folder())
+    folder.chmod(0o755)  # the server may run as another user
+    system = cls.identify(url)(folder, url=url)
+    system.server_settings = ServerSettings(settings or {})
+    cleanup.callback(system.stop)
+    system._start_supported()
+    return system

@@ -1,0 +1,45 @@
+"""Asks SQLite what a statement touches: `EXPLAIN` lists its instructions, and those of its triggers.
+
+All writers need the one lock of the file. A reader needs it only if it keeps its lock beyond its segment,
+which the store notices.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Callable
+from typing import Any, Final
+
+from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
+
+FILE_LOCK: Final = Footprint(writes=frozenset({("locks", "sqlite")}))
+_MAIN: Final = 0
+"""The number of the database that is neither temporary nor attached."""
+_OPAQUE_INSTRUCTIONS: Final = frozenset(
+    {"SetCookie", "ParseSchema", "Destroy", "Vacuum", "IncrVacuum", "Checkpoint", "JournalMode", "Expire"}
+    | {"VOpen", "VUpdate", "SqlExec", "IntegrityCk", "Pagecount"}
+)
+"""They change the schema or the whole file, or use a virtual table, which runs statements of its own."""
+
+
+def find_footprint(query: Callable[[str], list[Any]], statement: str) -> Footprint:
+    """Return the footprint of a statement without parameters."""
+    if statement[:6].upper() == "PRAGMA":  # it would take effect when it is prepared
+        return UNKNOWN
+    try:
+        instructions = query(f"EXPLAIN {statement}")
+        tables = dict(query("SELECT rootpage, CAST(lower(tbl_name) AS BLOB) FROM main.sqlite_master"))
+    except sqlite3.Error:
+        return UNKNOWN
+    footprint = NOTHING
+    for _address, opcode, first, second, *_ in instructions:
+        name = opcode.decode() if isinstance(opcode, bytes) else opcode  # the user may have a `text_factory`
+        if name in _OPAQUE_INSTRUCTIONS or (name == "Transaction" and first != _MAIN):
+            return UNKNOWN
+        if name == "Transaction" and second:
+            footprint |= FILE_LOCK
+        elif name in ("OpenRead", "ReopenIdx"):
+            footprint |= Footprint(reads=frozenset({tables.get(second)}))
+        elif name in ("OpenWrite", "Clear"):
+            footprint |= Footprint(writes=frozenset({tables.get(second if name == "OpenWrite" else first)}))
+    return footprint

@@ -1,0 +1,146 @@
+"""Schedules the requests of programs in other processes.
+
+A handler that calls a program waits in the scheduler, and not on its socket. So a call that waits inside the
+program, for a pool or a mutex, is simply a handler that cannot run. Before each choice, the scheduler waits
+until all programs are idle. Then all that the last step has caused is at the relay.
+
+These requests count as those of an async driver, so a handler may have several at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from math import inf
+from time import monotonic, sleep
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, leave_scheduler
+from dscheck.testing.handlers.databases.relay import Link
+from dscheck.testing.handlers.execution.relayed import RelayScheduler
+from dscheck.testing.handlers.execution.requests import can_run
+from dscheck.testing.handlers.programs.program import Program, running_programs, wait_until_idle
+
+PATIENCE_SECONDS: Final = 5.0
+"""If nothing can run, a program that seems idle gets this long to answer."""
+_PATIENT_POLL_SECONDS: Final = 0.002
+_SLEEP_MARGIN: Final = 1.25
+
+
+class ProgramScheduler(RelayScheduler):
+    @contextmanager
+    def activate(self) -> Iterator[None]:
+        self._calls: dict[ScheduledThread, Program] = {}
+        """The threads that wait for a program, the earliest first."""
+        with super().activate():
+            try:
+                yield
+            finally:
+                for program in self._calls.values():
+                    program.has_unanswered_request = True
+
+    def begin_group(self, *, records_segments: bool) -> None:
+        self._wait_for_programs()
+        super().begin_group(records_segments=records_segments)
+
+    def wait_for_program(
+        self, thread: ScheduledThread, program: Program, is_ready: Callable[[], bool], timeout: float | None
+    ) -> None:
+        self.record.programs.add(program)
+        self._calls[thread] = program
+        try:
+            self.wait(thread, is_ready, self.clock.now + (timeout or inf), is_sleep=False)
+        finally:
+            del self._calls[thread]
+
+    def claim(self, link: Link) -> bool:
+        if link.program is None and running_programs and not link.has_known_client:
+            owners = (one for one in running_programs if link.ports in one.list_sockets().connected)
+            link.program = next(owners, None)
+        link.has_known_client = True
+        if link.program is None:
+            return super().claim(link)
+        link.is_async = True
+        if self.is_in_group and self.is_over:
+            link.close()
+        return self.is_in_group  # `_spawn_requests` takes it, once all that may come has come
+
+    def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
+        if not (self.is_in_group and running_programs):
+            return super()._list_runnable(current)
+        runnable = self._list_when_idle(current)
+        is_stuck = not any(thread.is_asleep or can_run(thread) for thread in runnable)
+        if self._calls and is_stuck and (self._list_stalled() or not runnable):
+            return self._wait_patiently(current)
+        return runnable
+
+    def _list_when_idle(self, current: ScheduledThread) -> list[ScheduledThread]:
+        self._poll_blocked_requests()
+        self._wait_for_programs()
+        if not any(not thread.has_ended and self._follows_last_choice(thread) for thread in self.threads):
+            self._spawn_requests()
+        return super()._list_runnable(current)
+
+    def _wait_for_programs(self) -> None:
+        try:
+            with leave_scheduler():
+                wait_until_idle(running_programs)
+        except DscheckError as error:
+            self.fail(error)
+
+    def _wait_patiently(self, current: ScheduledThread) -> list[ScheduledThread]:
+        """Before a timeout or a hang, give real time to a program that has a long timer, or calls another."""
+        start, programs = monotonic(), set(self._calls.values())
+        while True:
+            with leave_scheduler():
+                sleep(_PATIENT_POLL_SECONDS)
+                seconds = monotonic() - start
+            runnable = self._list_when_idle(current)
+            if any(map(can_run, runnable)):
+                self.record.late_programs |= programs
+                for program in programs:
+                    program.allow_sleep(seconds * _SLEEP_MARGIN)
+                return runnable
+            if seconds > PATIENCE_SECONDS or self.is_over:
+                self.record.silent_programs |= programs
+                for program in programs:
+                    program.has_unanswered_request = True
+                return runnable
+
+    def _list_stalled(self) -> list[Actor]:
+        """Return the handlers whose calls wait inside a program, and not at a database."""
+        pending = self._list_pending()
+        return [thread.actor for thread in self._calls if thread.actor not in pending and not can_run(thread)]
+
+    def _spawn_requests(self) -> None:
+        """Give each new request its thread. Parallel ones arrive in any order, so they are sorted."""
+        if self.is_over:
+            return
+        with self._relay.lock():
+            requests = [
+                (self._find_owner(link), link.request.text, link)
+                for link in self._relay.links
+                if link.program and link.request and not link.is_claimed
+            ]
+            # The handler of the last thread stays active.
+            requests.sort(key=lambda request: (request[0] == self.active, *request[:2]))
+            for owner, _, link in requests:
+                link.is_claimed = True
+                self.spawn(partial(self._serve_for, owner, link), is_background=True)
+
+    def _find_owner(self, link: Link) -> Actor:
+        """Return the active handler, unless it no longer waits for this program, and another does.
+
+        That other handler has then been given a connection of a pool, or a mutex.
+        """
+        callers = [thread.actor for thread, program in self._calls.items() if program is link.program]
+        if self.active in callers:
+            return self.active
+        return next((actor for actor in self._list_stalled() if actor in callers), self.active)
+
+    def _serve_for(self, owner: Actor, link: Link) -> None:
+        self.active = owner
+        self._serve_async(link)

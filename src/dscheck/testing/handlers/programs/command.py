@@ -1,0 +1,68 @@
+"""`command`, a handler that runs a program to its end."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from time import sleep
+from typing import Final
+
+from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+from dscheck.testing.handlers.execution.run import Run
+from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, Words
+
+_RECORD_RESULT: Final = '"$@" >"$0/output"; echo $? >"$0/new"; mv "$0/new" "$0/status"'
+_POLL_SECONDS: Final = 0.002
+
+
+@dataclass(frozen=True)
+class Exit:
+    """The result of a command. Its status and its output are compared with the serial orders."""
+
+    status: int
+    output: str
+    errors: str = field(compare=False)
+    """Its standard error."""
+
+
+class _Command(Program):
+    def _build_command(self) -> Sequence[str]:
+        return ["sh", "-c", _RECORD_RESULT, str(self.folder), *self.words]
+
+    def run(self) -> Exit:
+        if Run.current:
+            Run.current.note_program_call(self, f"runs {self.name}")
+        self.start()
+        try:
+            status = self.folder / "status"
+            if not (Run.current and Run.current.wait_for_program(self, status.exists)):
+                with leave_scheduler():
+                    while not status.exists() and not self.server.describe_failure():
+                        sleep(_POLL_SECONDS)
+            output = (self.folder / "output").read_text("utf-8", errors="backslashreplace")
+            return Exit(int(status.read_text("ascii")), output, self.server.read_log())
+        finally:
+            self.stop()
+
+
+def command(
+    words: Words,
+    *,
+    env: Mapping[str, object] | None = None,
+    cwd: str | os.PathLike[str] | None = None,
+    max_sleep: float = DEFAULT_MAX_SLEEP,
+) -> Callable[[], Exit]:
+    """On Linux, return a handler that runs a program, and returns its `status`, `output` and `errors`.
+
+    The arguments are those of `serve`.
+    """
+    name = Path(_Command(words, env or {}, cwd, max_sleep).words[0]).name
+
+    def run() -> Exit:
+        return _Command(words, env or {}, cwd, max_sleep).run()
+
+    run.__name__ = re.sub(r"\W", "_", name)
+    return run

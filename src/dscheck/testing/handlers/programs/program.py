@@ -1,0 +1,128 @@
+"""The processes of a user's server or command."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from shutil import which
+from tempfile import TemporaryDirectory
+from time import monotonic, sleep
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.processes import Server, split_command
+from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.programs.idleness import IdlenessProbe
+from dscheck.testing.handlers.programs.sockets import Sockets, list_sockets
+
+DEFAULT_MAX_SLEEP: Final = 0.1
+POLL_SECONDS: Final = 0.0002
+_MAX_BUSY_SECONDS: Final = 60.0
+_IN_FOLDER: Final = 'cd "$0" && exec "$@"'
+
+Words = str | Sequence[str | os.PathLike[str]]
+
+running_programs: Final[list[Program]] = []
+
+
+class Program:
+    """It can be started again after `stop`.
+
+    Args:
+        env: Further environment variables.
+        cwd: Its working folder.
+    """
+
+    def __init__(
+        self, words: Words, env: Mapping[str, object], cwd: str | os.PathLike[str] | None, max_sleep: float
+    ) -> None:
+        if sys.platform != "linux":
+            raise DscheckError(
+                "dscheck can schedule another process only on Linux, where /proc shows its threads: "
+                "run this test in a container"
+            )
+        self.words, self.env, self.max_sleep = split_command(words), dict(env), max_sleep
+        self._cwd = Path(cwd or "").resolve()
+        if not self.words:
+            raise DscheckError('the command is empty: give one such as "node server.js"')
+        if not self._cwd.is_dir():
+            raise DscheckError(f"cwd= names no folder: {self._cwd}")
+        first = str(self._cwd / self.words[0]) if "/" in self.words[0] else self.words[0]
+        if not which(first, path=str(self.env.get("PATH", os.environ.get("PATH", os.defpath)))):
+            raise DscheckError(
+                f"there is no program {self.words[0]!r}: check its path, and give variables with env="
+            )
+        self.name = f"`{shlex.join(Path(word).name for word in self.words[:2])}`"
+        """For messages. Further arguments may contain a password."""
+        self.port = 0
+        """The port at which it serves HTTP, if any."""
+        self.restarts = False
+        """Whether each run gets a new process."""
+        self.has_unanswered_request = False
+        self._cleanup = ExitStack()
+
+    def start(self) -> None:
+        with leave_scheduler():
+            self.folder = Path(self._cleanup.enter_context(TemporaryDirectory(prefix="dscheck-program-")))
+            command = ["sh", "-c", _IN_FOLDER, str(self._cwd), *self._build_command()]
+            self.server = Server(command, self.folder / "output.log", settings=self.env)
+            self._cleanup.callback(self.server.kill)
+            self.server.start()
+        self.probe = IdlenessProbe(lambda: self.server.processes, self.max_sleep)
+        self.has_unanswered_request = False
+        running_programs.append(self)
+        self._cleanup.callback(running_programs.remove, self)
+
+    def _build_command(self) -> Sequence[str]:
+        return self.words
+
+    def stop(self) -> None:
+        with leave_scheduler():
+            self._cleanup.close()
+
+    def prepare_run(self) -> None:
+        """Start it again if that is wanted, or if an earlier run has left it unusable."""
+        if self.restarts or self.has_unanswered_request or self.server.describe_failure():
+            self.stop()
+            self.start()
+
+    def read_log(self) -> str:
+        return self.server.read_log() if self in running_programs else ""
+
+    def allow_sleep(self, seconds: float) -> None:
+        self.max_sleep = self.probe.max_sleep = max(self.max_sleep, seconds)
+
+    def list_assumptions(self) -> list[str]:
+        return []
+
+    def list_sockets(self) -> Sockets:
+        return list_sockets(self.probe.list_processes())
+
+
+def find_program_at(port: int) -> Program | None:
+    return next((program for program in running_programs if program.port == port), None)
+
+
+def wait_until_idle(programs: Sequence[Program]) -> None:
+    """Wait until the programs and the relay have nothing left to do."""
+    relay, deadline = get_relay(), monotonic() + _MAX_BUSY_SECONDS
+    for program in programs:
+        program.probe.note_input()
+    while True:
+        with relay.lock():  # so the relay sends nothing while the threads are read
+            relay.pump()
+            busy = [program for program in programs if not program.probe.is_idle()]
+            if not busy and not relay.has_input():
+                return
+            if busy and monotonic() > deadline:
+                busy[0].has_unanswered_request = True
+                raise DscheckError(
+                    f"no verdict: {busy[0].name} has been busy for {_MAX_BUSY_SECONDS:.0f} s. dscheck waits "
+                    "until all its threads sleep, so turn off any work that it does in the background"
+                )
+        sleep(POLL_SECONDS)

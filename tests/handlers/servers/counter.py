@@ -1,0 +1,72 @@
+"""Counts in several ways, at the Redis of REDIS_PORT. Each request has a thread."""
+
+import os
+import socket
+import sys
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+visits = 0
+
+
+def call(*words):
+    with socket.create_connection(("127.0.0.1", int(os.environ["REDIS_PORT"]))) as connection:
+        parts = [f"*{len(words)}", *(f"${len(str(word))}\r\n{word}" for word in words), ""]
+        connection.sendall("\r\n".join(parts).encode())
+        return connection.recv(1000).decode().split()[-1].lstrip(":$")
+
+
+def count(pause=0.0):
+    value = max(int(call("GET", "n")), 0) + 1
+    time.sleep(pause)
+    call("SET", "n", value)
+    return value
+
+
+def count_in_memory():
+    global visits
+    visits += 1
+    call("INCR", "n")
+    return visits
+
+
+def claim(on_conflict):
+    if call("EXISTS", "owner") == "0" and call("SETNX", "owner", 1) == "0":
+        on_conflict()
+    return 0
+
+
+def wait_forever():
+    threading.Event().wait()
+
+
+ROUTES = {
+    "/racy": count,
+    "/slow": lambda: count(0.15),
+    "/atomic": lambda: call("INCR", "n"),
+    "/memory": count_in_memory,
+    "/error": lambda: claim(lambda: 1 / 0),
+    "/exit": lambda: claim(lambda: os._exit(print("fatal: no owner", flush=True) or 1)),
+    "/deadlock": lambda: claim(wait_forever),
+}
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        try:
+            route = ROUTES.get(self.path, lambda: f"{self.path} {self.headers['Content-Type']} {body}")
+            status, text = 200, str(route())
+        except ZeroDivisionError as error:
+            status, text = 500, repr(error)
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+
+if sys.argv[1].isdigit():
+    ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever(poll_interval=60)
+else:
+    print(ROUTES[sys.argv[1]]())

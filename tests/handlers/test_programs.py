@@ -1,0 +1,164 @@
+"""`serve` and `command`, with a small server in Python that dscheck treats like any other program."""
+
+import asyncio
+import os
+import re
+import socket
+import sys
+import urllib.request
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from dscheck import DscheckError
+from dscheck.testing import ServerFailed, command, concurrently, database, serve
+from handlers.checks import fails, is_refused, passes
+
+pytestmark = [pytest.mark.server, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
+
+COUNTER = [sys.executable, "-I", "-S", Path(__file__).with_name("servers") / "counter.py"]
+
+
+@pytest.fixture(scope="module")
+def store():
+    with database("redis") as store:
+        yield store
+
+
+def start(store, **options):
+    return serve([*COUNTER, "$PORT"], env={"REDIS_PORT": store.port}, **options)
+
+
+@pytest.fixture
+def app(store):
+    with start(store) as app:
+        yield app
+
+
+def post_twice(app, path):
+    return lambda: concurrently(partial(app.post, path), partial(app.post, path))
+
+
+@pytest.mark.smoke
+def test_race_is_found_and_its_fix_is_complete(app, store):
+    report = fails(post_twice(app, "/racy"), store)
+    assert report.count("-- sends POST /racy") == report.count("GET n -> nil") == 2
+    summary = passes(post_twice(app, "/atomic"), store, strict=True)
+    assert "complete for any number of preemptions" in summary
+    assert "restart=True resets its memory" in summary
+
+
+def test_any_blocking_client_is_scheduled(app, store):
+    def post():
+        with urllib.request.urlopen(f"{app.url}/racy", b"", timeout=3) as response:
+            return response.read()
+
+    assert "No serial order" in fails(lambda: concurrently(post, post), store)
+
+
+@pytest.mark.parametrize("route", ["/racy", "/atomic"])
+def test_commands(store, route):
+    count = command([*COUNTER, route], env={"REDIS_PORT": store.port})
+
+    def body():
+        assert count().output == "1\n"
+        assert sorted(result.output for result in concurrently(count, count)) == ["2\n", "3\n"]
+
+    if route == "/racy":
+        assert re.search(r"(?s)An assertion fails.*GET n -> '1'.*GET n -> '1'", fails(body, store))
+    else:
+        assert "complete for any number" in passes(body, store)
+
+
+def test_command_gives_its_status_and_errors(tmp_path):
+    result = command("sh -c 'pwd; echo $NAME >&2; exit 3'", cwd=tmp_path, env={"NAME": "a b"})()
+    assert (result.status, result.output, result.errors) == (3, f"{tmp_path.resolve()}\n", "a b\n")
+
+
+def test_long_sleep_is_learned(app, store):
+    assert "No serial order" in fails(post_twice(app, "/slow"), store)
+
+
+def test_restart_resets_the_memory(store):
+    def body():
+        assert app.post("/memory").text == "1"
+        post_twice(app, "/atomic")()
+
+    with start(store) as app:
+        assert "restart=True" in is_refused(body, store)
+    with start(store, restart=True) as app:
+        assert "restart=True" not in passes(body, store, preemptions=1)
+
+
+def test_status_500_is_an_exception(app, store):
+    report = fails(post_twice(app, "/error"), store)
+    assert "raises ServerFailed" in report
+    assert "POST /error got the status 500: ZeroDivisionError" in report
+
+
+def test_exit_is_reported_with_the_log(app, store):
+    report = fails(post_twice(app, "/exit"), store)
+    assert "the server's log: fatal: no owner" in report
+    assert "passed when it was repeated" not in report
+
+
+def test_silent_server_gives_no_verdict(app, store, monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.execution.programs.PATIENCE_SECONDS", 0)
+    assert re.match(
+        "no verdict: .* did not answer .* deadlock", is_refused(post_twice(app, "/deadlock"), store)
+    )
+    assert "complete" in passes(post_twice(app, "/atomic"), store)
+
+
+def test_bodies(app):
+    assert app.post("/a b?c=d", json={"n": 1}).text == '/a%20b?c=d application/json {"n": 1}'
+    assert app.post("/", data={"a": "b c"}).text == "/ application/x-www-form-urlencoded a=b+c"
+    assert app.post("/", data=b"x", headers={"content-type": "text/csv"}).text == "/ text/csv x"
+    assert app.get("/").status == 501
+
+
+def test_server_that_uses_no_scheduled_database_is_vacuous(app, store):
+    assert "no request of a handler reached" in is_refused(post_twice(app, "/"), store)
+    assert "pass that to @interleavings" in is_refused(post_twice(app, "/"))
+
+
+def test_unsupported_uses_are_refused(app, store):
+    assert "record --simulate" in is_refused(post_twice(app, "/atomic"), store, crash=True)
+    connect = partial(asyncio.open_connection, "127.0.0.1", int(app.url.rpartition(":")[2]))
+    assert "needs a blocking client" in is_refused(lambda: concurrently(connect, connect), store)
+
+
+def test_close_kills_the_server(store):
+    with start(store) as app:
+        assert app.post("/").status == 200
+    with pytest.raises(ServerFailed, match="no response"):
+        app.post("/")
+
+
+@pytest.mark.parametrize(
+    ("words", "options", "message"),
+    [
+        ("", {}, "the command is empty"),
+        ("PORT=1 node x.js", {}, "there is no program 'PORT=1'.*env="),
+        ("true", {"cwd": os.devnull}, "names no folder"),
+        ("sh -c 'echo error: no schema; exit 2'", {}, "`sh -c` exited with status 2: error: no schema"),
+    ],
+)
+def test_bad_command(words, options, message):
+    with pytest.raises(DscheckError, match=message):
+        serve(words, **options)
+
+
+def test_port_that_is_taken():
+    with (
+        socket.create_server(("127.0.0.1", 0)) as other,
+        pytest.raises(DscheckError, match="another program"),
+    ):
+        serve("true", port=other.getsockname()[1])
+
+
+def test_other_systems_are_refused_at_once(monkeypatch):
+    monkeypatch.setattr(sys, "platform", "darwin")
+    with pytest.raises(DscheckError, match="only on Linux"):
+        command("true")
