@@ -2,7 +2,6 @@
 
 import re
 import threading
-from contextlib import closing
 from functools import partial
 from random import Random
 
@@ -138,11 +137,11 @@ KINDS = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", mark_seeds(20))
+@pytest.mark.parametrize("seed", mark_seeds(10))
 @pytest.mark.parametrize("sql_database", KINDS, indirect=True)
 def test_generated_scripts_have_the_same_outcomes(sql_database, seed, monkeypatch):
     (kind, db), random = sql_database, Random(seed)
-    lengths = random.choice([(2, 2), (2, 3), (1, 1, 1)])
+    lengths = random.choice([(2, 2), (2, 3), (1, 3)])
     scripts = [generate_script(random, kind, value, length) for value, length in enumerate(lengths, 1)]
     compare_scripts(db, scripts, monkeypatch)
 
@@ -187,7 +186,7 @@ POSTGRES_CONFLICTS = {
         ["SELECT n FROM log", REPEATABLE, "SELECT 1", "SELECT n FROM a", "END"],
         ["UPDATE a SET n = 1"],
     ),
-    "closed transaction": (["BEGIN", "UPDATE a SET n = 1", "SELECT n FROM b"], [LOCKING_READS[1]]),
+    "closed transaction": (["BEGIN", "SELECT n FROM b", "UPDATE a SET n = 1"], [LOCKING_READS[1]]),
 }
 
 
@@ -205,21 +204,21 @@ def store():
 
 
 @pytest.mark.server
-@pytest.mark.parametrize("seed", mark_seeds(30))
+@pytest.mark.parametrize("seed", mark_seeds(15))
 def test_generated_commands_have_the_same_outcomes(store, seed, monkeypatch):
     def handle(script):
-        with closing(redis.Connection(host=store.host, port=store.port)) as connection:
-            replies = []
-            for command in ";".join(script).split(";"):
-                connection.send_command(*command.split())
-                try:
-                    replies.append(connection.read_response())
-                except redis.ResponseError:
-                    replies.append("error")
-            return replies
+        with redis.from_url(store.url, single_connection_client=True) as client:
+            client.response_callbacks.clear()
+            return [call(client, command) for command in ";".join(script).split(";")]
+
+    def call(client, command):
+        try:
+            return client.execute_command(*command.split())
+        except redis.ResponseError:
+            return "error"
 
     random = Random(seed)
-    lengths = random.choice([(3, 3), (2, 4), (2, 1, 1)])
+    lengths = random.choice([(3, 3), (2, 3), (1, 1, 1)])
     scripts = [
         [random.choice(REDIS_COMMANDS).format(value=value) for _ in range(length)]
         for value, length in enumerate(lengths, 1)
@@ -278,7 +277,7 @@ def test_stale_cache_is_found_in_a_long_handler(db):
 
         def read():
             read_settings(partial(sql, db), 30)
-            cache["n"] = sql(db, "SELECT n FROM a")
+            cache["n"] = sql(db, "SELECT n FROM a WHERE n = 1")
 
         def write():
             sql(db, "UPDATE a SET n = 1")

@@ -25,10 +25,11 @@ from dscheck.testing.concurrency.scheduling.schedules import (
     explore_schedules,
 )
 from dscheck.testing.handlers.coverage import Coverage
+from dscheck.testing.handlers.databases.footprints import NOTHING
 from dscheck.testing.handlers.execution.records import RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
-from dscheck.testing.handlers.execution.segments import Segment
-from dscheck.testing.handlers.reduction import Reduction, list_late_replies
+from dscheck.testing.handlers.execution.segments import DISTANT_SECONDS, Segment
+from dscheck.testing.handlers.reduction import Reduction, list_conflicting
 
 _DATABASE_SCHEDULES: Final = 300
 _MEMORY_SCHEDULES: Final = 2_000
@@ -90,15 +91,19 @@ class Exploration:
         reduction = Reduction(lambda schedule: self._run(self._create(schedule)).segments)
         if not reduction.explore(budget) or not self._coverage.is_repeatable:
             return False
-        self._coverage.is_reduction_complete, self._needs_segments = True, False
+        self._needs_segments = False
+        needed, optional = _list_late_replies(serial)
+        for schedule in needed:
+            self._run(self._create(schedule))
+        self._coverage.is_reduction_complete = True
+        if reduction.has_skipped_timer:
+            self._coverage.assumptions.add(
+                f"no race needs a timer of over {DISTANT_SECONDS} s that the test has set, such as a pool's"
+            )
         if is_short:
             self._search_bounded(max_runs=few, bound=sys.maxsize)
-        else:
-            late = [
-                one for run in serial for one in list_late_replies(run.choices.schedule, run.segments or ())
-            ]
-            for schedule in late[:few]:
-                self._run(self._create(schedule))
+        for schedule in optional[:few]:
+            self._run(self._create(schedule))
         return True
 
     def _size_search(self) -> dict[str, Any]:
@@ -152,3 +157,19 @@ class Exploration:
         end = schedule[-1][0] + 1
         has_same_options = parent.choices.option_counts[:end] == result.choices.option_counts[:end]
         return has_same_options and parent.places[:end] == result.places[:end]
+
+
+def _list_late_replies(serial: Sequence[_Result]) -> tuple[list[Schedule], list[Schedule]]:
+    """Return the schedules that delay the reply to a conflicting request, which the reduction leaves out.
+
+    The first list is needed: there the handler may then release a lock without a step, as by disconnecting.
+    The second matters only to its memory, as when it fills a cache with a stale value.
+    """
+    needed: list[Schedule] = []
+    optional: list[Schedule] = []
+    for result in serial:
+        by_choice = {segment.reply_choice: segment for segment in list_conflicting(result.segments or ())}
+        for schedule in result.choices.extend_schedule():
+            if segment := by_choice.get(schedule[-1][0]):
+                (optional if segment.rest == NOTHING else needed).append(schedule)
+    return needed, optional

@@ -11,15 +11,15 @@ those that no other conflict implies. And a choice keeps the sleep set with whic
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from heapq import heappop, heappush
 from itertools import count
 
 from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor
 from dscheck.testing.concurrency.scheduling.schedules import Schedule
-from dscheck.testing.handlers.databases.footprints import Footprint
-from dscheck.testing.handlers.execution.segments import Segment
+from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
+from dscheck.testing.handlers.execution.segments import DISTANT_TIMER, Segment
 
 _SleepSet = Mapping[Actor, Footprint]
 """The actors whose next segment another branch has put first, each with the footprint of that segment."""
@@ -41,7 +41,8 @@ class _Choice:
     """The first segments of the options that have run."""
 
     def list_awake(self) -> list[int]:
-        return [option for option, actor in enumerate(self.options) if actor not in self.sleep_set]
+        skipped = {*self.sleep_set, DISTANT_TIMER}
+        return [option for option, actor in enumerate(self.options) if actor not in skipped]
 
 
 class Reduction:
@@ -53,6 +54,10 @@ class Reduction:
         self._queue: list[tuple[int, int, Schedule]] = [(0, 0, ())]
         """A heap of the schedules to run. Those with fewer preemptions come first."""
         self._numbers = count(1)
+
+    @property
+    def has_skipped_timer(self) -> bool:
+        return any(DISTANT_TIMER in choice.options for choice in self._choices.values())
 
     def explore(self, max_runs: int) -> bool:
         """Return whether the runs have covered all schedules. It gives up once it needs over `max_runs`."""
@@ -125,7 +130,7 @@ class Reduction:
             if segment.is_barrier:
                 later = {}
             else:
-                later[segment.actor] = later.get(segment.actor, segment.footprint) | segment.footprint
+                later[segment.actor] = later.get(segment.actor, NOTHING) | segment.footprint
 
     def _want(self, choice: _Choice, options: Sequence[int]) -> None:
         for option in options:
@@ -136,14 +141,14 @@ class Reduction:
                 heappush(self._queue, (preemptions, next(self._numbers), schedule))
 
 
-def list_late_replies(schedule: Schedule, segments: Sequence[Segment]) -> Iterator[Schedule]:
-    """Yield the schedules that delay a reply while another actor makes a conflicting request.
-
-    These find a cache in memory that is filled with a stale value.
-    """
-    segments = [segment for segment in segments if not segment.is_barrier]
-    for segment in segments:
-        is_new = not schedule or segment.choice >= schedule[-1][0]
-        others = (other.footprint for other in segments if other.actor != segment.actor)
-        if is_new and segment.reply_choice is not None and any(map(segment.footprint.conflicts_with, others)):
-            yield (*schedule, (segment.reply_choice, 1))
+def list_conflicting(segments: Sequence[Segment]) -> list[Segment]:
+    """Return the segments of a run that conflict with one of another actor."""
+    movable = [segment for segment in segments if not segment.is_barrier]
+    totals: dict[Actor, Footprint] = {}
+    for segment in movable:
+        totals[segment.actor] = totals.get(segment.actor, NOTHING) | segment.footprint
+    return [
+        segment
+        for segment in movable
+        if any(actor != segment.actor and segment.footprint.conflicts_with(totals[actor]) for actor in totals)
+    ]

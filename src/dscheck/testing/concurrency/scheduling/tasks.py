@@ -311,7 +311,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         task's next step ready.
         """
         self._timers = [other for other in self._timers if other is not timer]
-        if _is_asyncio_sleep(timer) and not timer.cancelled():
+        if is_asyncio_sleep(timer) and not timer.cancelled():
             timer._run()
         else:
             self._ready.append(timer)
@@ -373,7 +373,7 @@ def get_actor(handle: Any) -> Actor:
 
 def _is_client_timeout(timer: Any) -> bool:
     name = getattr(timer._callback, "__name__", "").lower()
-    is_timeout = not _is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
+    is_timeout = not is_asyncio_sleep(timer) and any(word in name for word in _TIMEOUT_WORDS)
     return is_timeout and get_actor(timer).role is Role.CLIENT
 
 
@@ -396,7 +396,7 @@ def _get_wake_time(timer: asyncio.TimerHandle) -> float:
     return timer.when() - MONOTONIC_ORIGIN
 
 
-def _is_asyncio_sleep(timer: Any) -> bool:
+def is_asyncio_sleep(timer: Any) -> bool:
     """Return whether `asyncio.sleep` set this timer. If asyncio renames the callback, none is recognised."""
     return getattr(timer._callback, "__name__", "") == "_set_result_unless_cancelled"
 
@@ -406,7 +406,7 @@ def _is_sleep(timer: Any) -> bool:
 
     A timer counts as periodic work if the factory set it, and its callback is named without `_TIMEOUT_WORDS`.
     """
-    if _is_asyncio_sleep(timer):
+    if is_asyncio_sleep(timer):
         return True
     name = getattr(timer._callback, "__qualname__", "timeout").lower()
     return get_actor(timer) == FACTORY and not any(word in name for word in _TIMEOUT_WORDS)

@@ -111,7 +111,7 @@ class _Guard:
     def _applies_to(self, wrapper: Any) -> bool:
         if wrapper.alias == NO_DB_ALIAS:  # Django creates and drops test databases with it
             return False
-        known = [wrapper, *connections.all(initialized_only=True)]
+        known = [wrapper, *_list_wrappers()]
         entries = [*settings.DATABASES.values(), *connections.settings.values()]
         return any(map(find_database, entries + [one.settings_dict for one in known]))
 
@@ -194,10 +194,15 @@ class _Guard:
             )
 
 
+def _list_wrappers() -> list[Any]:
+    """Return the connections that this thread has created. `initialized_only=` needs Django 4.1."""
+    return [connections[alias] for alias in connections if hasattr(connections._connections, alias)]
+
+
 def _find_declared(alias: str) -> Database | None:
     """Return the database of dscheck for an alias. A fixture may have replaced its entry, or all of them."""
     entries = [settings.DATABASES.get(alias, {}), connections.settings.get(alias, {})]
-    entries += [one.settings_dict for one in connections.all(initialized_only=True) if one.alias == alias]
+    entries += [one.settings_dict for one in _list_wrappers() if one.alias == alias]
     return next(filter(None, map(find_database, entries)), None)
 
 

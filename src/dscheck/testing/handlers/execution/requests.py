@@ -35,7 +35,13 @@ from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.databases.steps import Connection, Crashed, ReplyLost, Step, StepScheduler
 from dscheck.testing.handlers.execution.clock import ServerClock
 from dscheck.testing.handlers.execution.records import Event, Fault, RunRecord
-from dscheck.testing.handlers.execution.segments import Pending, RequestFootprint, Segment, SegmentLog
+from dscheck.testing.handlers.execution.segments import (
+    DISTANT_TIMER,
+    Pending,
+    RequestFootprint,
+    Segment,
+    SegmentLog,
+)
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate
 
 SPIN_SECONDS: Final = 0.001
@@ -80,6 +86,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self.users: dict[Connection, Actor] = {}
         """The handler that has used each connection last."""
         self.segments: SegmentLog | None = None
+        self.at_distant_timer: set[ScheduledThread] = set()
         self._faults, self._stores = faults, stores
         self._at_step: set[ScheduledThread] = set()
         self._at_reply: set[ScheduledThread] = set()
@@ -270,14 +277,16 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             return
         self._end_segment()
         options = list(map(self._identify_option, self._options))
-        segment = Segment(options, index, chosen.actor, is_barrier=options == [EVENT])
+        segment = Segment(options, index, chosen.actor, is_barrier=options in ([EVENT], [DISTANT_TIMER]))
         has_request = chosen in self._at_step - self._at_reply or chosen in self._yielding
         log.begin(segment, self._list_pending(), ends_wait=chosen.is_ready is not None and not has_request)
 
     def _identify_option(self, thread: ScheduledThread) -> Actor:
         if can_run(thread) or thread in self._yielding:
             return thread.actor
-        return SLEEPER if thread.is_asleep else EVENT
+        if not thread.is_asleep:
+            return EVENT
+        return DISTANT_TIMER if thread in self.at_distant_timer else SLEEPER
 
     def _end_segment(self) -> None:
         if self.segments:

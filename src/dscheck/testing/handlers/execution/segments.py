@@ -10,9 +10,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Final
 
-from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.concurrency.scheduling.actors import Actor, Role
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
+
+DISTANT_SECONDS: Final = 50
+DISTANT_TIMER: Final = Actor(Role.SLEEPER, 1)
+"""The option to run a callback that the body has set for over `DISTANT_SECONDS` later, as pools do."""
 
 Pending = Mapping[Actor, Set[object]]
 """For each actor, its threads that have a request: before its turn, or blocked at the server."""

@@ -17,12 +17,13 @@ from threading import get_ident
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import Role
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, get_actor, get_task
+from dscheck.testing.concurrency.scheduling.actors import FACTORY, Role
+from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, get_actor, get_task, is_asyncio_sleep
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, never
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.requests import SPIN_SECONDS, always
+from dscheck.testing.handlers.execution.segments import DISTANT_SECONDS
 from dscheck.testing.handlers.programs.program import find_program_at
 
 _SPIN_YIELDS: Final = 50
@@ -73,6 +74,17 @@ class SocketLoop(ScheduledLoop, BaseSelectorEventLoop):
             # Threads that the callback has started or woken run now, while its handler is still active.
             if any(other.is_background and not other.has_ended for other in scheduler.threads):
                 scheduler.wait(thread, always, inf, is_sleep=False)
+
+    def _wait(
+        self, thread: ScheduledThread, timer: asyncio.TimerHandle | None, is_done: Callable[[], bool]
+    ) -> None:
+        is_bodys_callback = timer and get_actor(timer) == FACTORY and not is_asyncio_sleep(timer)
+        if timer and is_bodys_callback and timer.when() - self.time() > DISTANT_SECONDS:
+            self.scheduler.at_distant_timer.add(thread)
+        try:
+            super()._wait(thread, timer, is_done)
+        finally:
+            self.scheduler.at_distant_timer.discard(thread)
 
     def _run_callback(self, handle: asyncio.Handle) -> None:
         if id(handle) in self._yielded:
