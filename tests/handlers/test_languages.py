@@ -67,5 +67,19 @@ def test_correct_route_passes(program, db, route):
     assert "warning" not in summary
 
 
+def test_requests_on_a_shared_connection_are_in_their_own_columns():
+    if not shutil.which("node"):
+        pytest.skip("needs Node")
+    script = Path(__file__).with_name("servers") / "shared.js"
+    with database("redis") as store, serve(["node", script], env={"REDIS_PORT": store.port}) as app:
+        report = fails(lambda: concurrently(lambda: app.post("/ann"), lambda: app.post("/bob")), store)
+    columns = {
+        name: {line.index("SET") for line in report.splitlines() if f"SET owner {name}" in line}
+        for name in ("ann", "bob")
+    }
+    [header] = [line for line in report.splitlines() if line.strip().startswith("handler 1  ")]
+    assert columns == {"ann": {header.index("handler 1")}, "bob": {header.index("handler 2")}}
+
+
 def test_pool_of_one_connection_prevents_the_race(program, db):
     assert "complete for any number" in race(passes, program, db, "racy", pool=1)

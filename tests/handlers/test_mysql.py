@@ -1,6 +1,8 @@
 """Handlers on real servers of MariaDB and MySQL."""
 
 import struct
+import subprocess
+import sys
 import uuid
 from contextlib import suppress
 from functools import partial
@@ -338,3 +340,32 @@ def test_url_has_its_own_password(server, db):
     with pytest.raises(DscheckError, match="Access denied") as caught:
         open_store(database(build_url(server, f"{PASSWORD}x")))
     assert PASSWORD not in db.url + str(caught.getrepr(funcargs=True, showlocals=True))
+
+
+def test_load_data_local(db, tmp_path):
+    def load(id):
+        (file := tmp_path / f"it's {id}.tsv").write_text(f"{id}\t1\n" + f"{id}0\t2\n")
+        with connect(db.url, local_infile=True, autocommit=True) as connection, connection.cursor() as cursor:
+            with pytest.raises(pymysql.ProgrammingError):
+                cursor.execute("LOAD DATA LOCAL INFILE %s INTO TABLE missing", [str(file)])
+            return cursor.execute("LOAD DATA LOCAL INFILE %s INTO TABLE stock", [str(file)])
+
+    def body():
+        assert concurrently(partial(load, 3), partial(load, 4)) == [2, 2]
+        assert sql(db.url, "SELECT id FROM stock ORDER BY id") == [1, 2, 3, 4, 30, 40]
+
+    passes(body, db, schedules=10)
+
+
+def test_sigterm_removes_the_database_and_its_account(server):
+    script = (
+        "import signal, sys; from dscheck.testing import database; "
+        "print(database(sys.argv[1]).name, flush=True); signal.raise_signal(signal.SIGTERM)"
+    )
+    ended = subprocess.run(
+        [sys.executable, "-c", script, build_url(server, PASSWORD)], capture_output=True, text=True
+    )
+    name = ended.stdout.strip()
+    assert name.startswith("dscheck_")
+    assert ended.returncode
+    assert name not in sql(server.url, "SHOW DATABASES") + sql(server.url, "SELECT user FROM mysql.user")

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from urllib.parse import urlsplit
 
@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from dscheck.testing import concurrently, database, interleavings
 from dscheck.testing.handlers.databases.base import open_store
-from handlers.checks import is_refused
+from handlers.checks import connect, fails, is_refused, passes
 
 pytestmark = pytest.mark.server
 READ = "SELECT n FROM t WHERE id = 1"
@@ -276,3 +276,59 @@ def test_a_lost_notification(db, listens_first):
             sent.append(True)
 
     assert all(is_served for is_served, _ in explore_async(db, wait, notify)) == listens_first
+
+
+@pytest.fixture
+def large():
+    with database("postgres") as large:
+        with connect(large) as execute:
+            execute("CREATE TABLE jobs (id int PRIMARY KEY, owner text, note text)")
+            execute(r"INSERT INTO jobs SELECT i, NULL, repeat('\\"', i % 70) FROM generate_series(1, 1500) i")
+            execute("CREATE TABLE refs AS SELECT 1 AS job; ALTER TABLE refs ADD FOREIGN KEY (job) REFERENCES jobs")
+        yield large
+
+
+def test_each_run_begins_with_the_rows_of_a_large_table(large):
+    contents, places = set(), set()
+
+    def change(id):
+        with connect(large) as execute:
+            execute(f"UPDATE jobs SET owner = concat(owner, {id}) WHERE id IN (1, 900)")
+            execute(f"DELETE FROM jobs WHERE id = {id}; INSERT INTO jobs VALUES (-{id})")
+
+    def body():
+        with connect(large) as execute:
+            contents.add(tuple(execute("SELECT * FROM jobs")))
+            places.add(tuple(execute("SELECT ctid FROM jobs WHERE id = 1")))
+        concurrently(partial(change, 2), partial(change, 1400))
+
+    passes(body, large, compare=False, preemptions=1)
+    assert list(map(len, contents)) == [1500]
+    assert len(places) > 1, "the table was always rewritten"
+
+
+@pytest.mark.parametrize("lock", ["", "FOR UPDATE"])
+def test_order_of_a_large_table_causes_no_alarm(large, lock):
+    def claim(name):
+        with psycopg.connect(large.url) as connection:
+            [(id,)] = connection.execute(f"SELECT id FROM jobs WHERE owner IS NULL LIMIT 1 {lock}")
+            connection.execute("UPDATE jobs SET owner = %s WHERE id = %s", [name, id])
+            return id
+
+    def body():
+        concurrently(partial(claim, "ann"), partial(claim, "bob"))
+
+    if lock:
+        assert "complete for any number" in passes(body, large, strict=True)
+    else:
+        assert "No serial order" in fails(body, large)
+
+
+def test_connection_of_another_loop_gets_advice(db):
+    async def read():
+        return await connection.fetchval("SELECT 1 FROM pg_class")
+
+    with closing(asyncio.new_event_loop()) as loop:
+        connection = loop.run_until_complete(asyncpg.connect(db.url))
+        assert "another event loop" in is_refused(lambda: concurrently(read), db)
+        connection.terminate()

@@ -49,6 +49,20 @@ def test_race_is_found_and_its_fix_is_complete(app, store):
     assert "restart=True resets its memory" in summary
 
 
+def test_mutex_protects_only_one_instance(app, store):
+    assert "only one instance of" in passes(post_twice(app, "/mutex"), store)
+    with start(store) as other:
+        handlers = partial(app.post, "/mutex"), partial(other.post, "/mutex")
+        assert "No serial order" in fails(lambda: concurrently(*handlers), store)
+
+
+def test_sqlite_is_not_scheduled_in_another_process():
+    with database("sqlite") as db:
+        assert "cannot be scheduled in another" in is_refused(
+            lambda: concurrently(*[command("true")] * 2), db
+        )
+
+
 def test_any_blocking_client_is_scheduled(app, store):
     def post():
         with urllib.request.urlopen(f"{app.url}/racy", b"", timeout=3) as response:

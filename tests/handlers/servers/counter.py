@@ -8,6 +8,7 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 visits = 0
+mutex = threading.Lock()
 
 
 def call(*words):
@@ -37,12 +38,18 @@ def claim(on_conflict):
     return 0
 
 
+def count_with_mutex():
+    with mutex:
+        return count()
+
+
 def wait_forever():
     threading.Event().wait()
 
 
 ROUTES = {
     "/racy": count,
+    "/mutex": count_with_mutex,
     "/slow": lambda: count(0.15),
     "/atomic": lambda: call("INCR", "n"),
     "/memory": count_in_memory,

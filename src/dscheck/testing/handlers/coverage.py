@@ -67,9 +67,9 @@ class Coverage:
             self.warnings[f"handlers may have changed {file}, which is not scheduled"] = None
 
     def _note_program(self, program: Program) -> None:
+        self._programs.add(program)
         if program not in running_programs:
             return
-        self._programs.add(program)
         sockets = program.list_sockets()
         for local, remote in sorted(sockets.connected):
             if sockets.listening.isdisjoint((local, remote)) and remote not in get_relay().ports:
@@ -179,6 +179,8 @@ class Coverage:
             return
         remedy = self._skipped_request or _CONNECT
         if unused := [store.name for store in scenario.stores if store not in self._used]:
+            if unused[0] == "sqlite" and self._programs:
+                remedy = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
             yield Doubt(f'no request of a handler reached database("{unused[0]}")', remedy)
         elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
             yield Doubt(f"no request of {idle[0]} reached a database", remedy)

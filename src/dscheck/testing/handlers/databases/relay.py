@@ -56,6 +56,7 @@ class Link:
         """The scheduled program that is its client."""
         self.has_known_client = False
         """Whether a test has looked for that program."""
+        self.received_bytes = 0
         self.request: Request | None = None
         self.is_sent = False
         self.is_claimed = False
@@ -177,6 +178,7 @@ class Link:
         try:
             self._flush()
             while data := self._client.recv(_READ_SIZE):
+                self.received_bytes += len(data)
                 self.session.receive(data)
                 if len(data) < _READ_SIZE:
                     break

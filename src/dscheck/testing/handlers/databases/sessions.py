@@ -73,6 +73,10 @@ class Session(ABC):
         """Return the next whole request, if any. The previous one is complete."""
 
     @abstractmethod
+    def count_unread(self) -> int:
+        """Return the number of received bytes that are not yet part of a request."""
+
+    @abstractmethod
     def take_output(self) -> bytes:
         """Return the new bytes for the client: a greeting, replies, and all that was published so far.
 

@@ -9,6 +9,7 @@ These requests count as those of an async driver, so a handler may have several 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -35,6 +36,8 @@ class ProgramScheduler(RelayScheduler):
     def activate(self) -> Iterator[None]:
         self._calls: dict[ScheduledThread, Program] = {}
         """The threads that wait for a program, the earliest first."""
+        self._senders: defaultdict[Link, list[tuple[int, Actor]]] = defaultdict(list)
+        """For each connection, the handlers that have sent on it, each with the offset of its last byte."""
         with super().activate():
             try:
                 yield
@@ -72,6 +75,8 @@ class ProgramScheduler(RelayScheduler):
         if not (self.is_in_group and running_programs):
             return super()._list_runnable(current)
         runnable = self._list_when_idle(current)
+        if self._options and runnable and can_run(runnable[0]):
+            self._note_waits_in_programs()
         is_stuck = not any(thread.is_asleep or can_run(thread) for thread in runnable)
         if self._calls and is_stuck and (self._list_stalled() or not runnable):
             return self._wait_patiently(current)
@@ -110,6 +115,14 @@ class ProgramScheduler(RelayScheduler):
                     program.has_unanswered_request = True
                 return runnable
 
+    def _note_waits_in_programs(self) -> None:
+        stalled = self._list_stalled()
+        for program in {program for thread, program in self._calls.items() if thread.actor in stalled}:
+            self.record.assumptions.add(
+                f"only one instance of {program.name} runs, since handlers took turns inside it; to race "
+                "two, call serve() twice"
+            )
+
     def _list_stalled(self) -> list[Actor]:
         """Return the handlers whose calls wait inside a program, and not at a database."""
         pending = self._list_pending()
@@ -120,10 +133,13 @@ class ProgramScheduler(RelayScheduler):
         if self.is_over:
             return
         with self._relay.lock():
+            links = [link for link in self._relay.links if link.program]
+            for link in links:
+                self._note_sender(link)
             requests = [
                 (self._find_owner(link), link.request.text, link)
-                for link in self._relay.links
-                if link.program and link.request and not link.is_claimed
+                for link in links
+                if link.request and not link.is_claimed
             ]
             # The handler of the last thread stays active.
             requests.sort(key=lambda request: (request[0] == self.active, *request[:2]))
@@ -131,7 +147,17 @@ class ProgramScheduler(RelayScheduler):
                 link.is_claimed = True
                 self.spawn(partial(self._serve_for, owner, link), is_background=True)
 
+    def _note_sender(self, link: Link) -> None:
+        senders = self._senders[link]
+        if not senders or senders[-1][0] < link.received_bytes:
+            senders.append((link.received_bytes, self._guess_sender(link)))
+
     def _find_owner(self, link: Link) -> Actor:
+        """Handlers may share a connection, as is usual with Redis. A request then waits behind another's."""
+        end = link.received_bytes - link.session.count_unread()
+        return next(actor for offset, actor in self._senders[link] if offset >= end)
+
+    def _guess_sender(self, link: Link) -> Actor:
         """Return the active handler, unless it no longer waits for this program, and another does.
 
         That other handler has then been given a connection of a pool, or a mutex.

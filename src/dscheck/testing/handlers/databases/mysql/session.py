@@ -109,6 +109,9 @@ class MysqlSession(Session):
     def receive(self, data: bytes) -> None:
         self._client.input += data
 
+    def count_unread(self) -> int:
+        return len(self._client.input)
+
     def take_request(self) -> Request | None:
         if request := self.next_request:
             self.next_request = None

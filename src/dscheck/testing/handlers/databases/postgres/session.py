@@ -40,6 +40,9 @@ class PostgresSession(Session):
     def receive(self, data: bytes) -> None:
         self._input += data
 
+    def count_unread(self) -> int:
+        return len(self._input)
+
     def take_request(self) -> Request | None:
         try:
             self._request = next(self._requests)

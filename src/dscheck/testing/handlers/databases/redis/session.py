@@ -54,6 +54,9 @@ class RedisSession(Session):
     def receive(self, data: bytes) -> None:
         self._input += data
 
+    def count_unread(self) -> int:
+        return len(self._input)
+
     def take_request(self) -> Request | None:
         while words := self._take_words():
             name = commands.get_name(words)

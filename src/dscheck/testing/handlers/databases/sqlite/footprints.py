@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Callable
+from itertools import count
 from typing import Any, Final
 
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
@@ -20,6 +21,8 @@ _OPAQUE_INSTRUCTIONS: Final = frozenset(
     | {"VOpen", "VUpdate", "SqlExec", "IntegrityCk", "Pagecount"}
 )
 """They change the schema or the whole file, or use a virtual table, which runs statements of its own."""
+_numbers: Final = count()
+"""Keeps Python from reusing a prepared `EXPLAIN`, which would crash SQLite after a change of the schema."""
 
 
 def find_footprint(query: Callable[[str], list[Any]], statement: str) -> Footprint:
@@ -27,7 +30,7 @@ def find_footprint(query: Callable[[str], list[Any]], statement: str) -> Footpri
     if statement[:6].upper() == "PRAGMA":  # it would take effect when it is prepared
         return UNKNOWN
     try:
-        instructions = query(f"EXPLAIN {statement}")
+        instructions = query(f"EXPLAIN /* {next(_numbers)} */ {statement}")
         tables = dict(query("SELECT rootpage, CAST(lower(tbl_name) AS BLOB) FROM main.sqlite_master"))
     except sqlite3.Error:
         return UNKNOWN
