@@ -283,8 +283,11 @@ def large():
     with database("postgres") as large:
         with connect(large) as execute:
             execute("CREATE TABLE jobs (id int PRIMARY KEY, owner text, note text)")
-            execute(r"INSERT INTO jobs SELECT i, NULL, repeat('\\"', i % 70) FROM generate_series(1, 1500) i")
-            execute("CREATE TABLE refs AS SELECT 1 AS job; ALTER TABLE refs ADD FOREIGN KEY (job) REFERENCES jobs")
+            execute(
+                "INSERT INTO jobs SELECT i, NULL, repeat(chr(92) || chr(34), i % 70) "
+                "FROM generate_series(1, 1500) i"
+            )
+            execute("CREATE TABLE refs (job int REFERENCES jobs); INSERT INTO refs VALUES (1)")
         yield large
 
 

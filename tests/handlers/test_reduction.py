@@ -4,6 +4,7 @@ import re
 import threading
 from functools import partial
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 import redis
@@ -287,6 +288,24 @@ def test_stale_cache_is_found_in_a_long_handler(db):
         assert cache.get("n", [1]) == [1]
 
     assert "An assertion fails" in fails(body, db)
+
+
+@pytest.mark.slow
+def test_mock_with_state_races_in_a_long_handler(db):
+    def body():
+        gateway = Mock()
+        gateway.get_charges.side_effect = lambda: gateway.charge.call_count
+
+        def pay():
+            read_settings(partial(sql, db), 15)
+            is_paid = gateway.get_charges()
+            sql(db, "SELECT n FROM a")
+            if not is_paid:
+                gateway.charge()
+
+        concurrently(pay, pay)
+
+    assert "makes these calls" in fails(body, db)
 
 
 @pytest.mark.slow

@@ -156,17 +156,17 @@ class Coverage:
         return "\n".join([headline, *(f"  {title:<9} {text}" for title, text in rows)])
 
     def _describe_completeness(self) -> str:
-        if not self.is_repeatable or self._unsteady_program or self.complete_preemptions < 0:
+        preemptions = inf if self.is_reduction_complete else self.complete_preemptions
+        if not self.is_repeatable or self._unsteady_program or preemptions < 0:
             return "which are only a sample"
-        if self.complete_preemptions == inf or self.is_reduction_complete:
+        if preemptions == inf:
             return "complete for any number of preemptions"
-        return f"complete to {plural(int(self.complete_preemptions), 'preemption')}"
+        return f"complete to {plural(int(preemptions), 'preemption')}"
 
     def _describe_reduction(self) -> str:
         covered = int(self.complete_preemptions)
-        advice = f"preemptions={covered + 1} tries every switch"
-        if not covered:
-            return f"handlers do not race through memory, files or the clock; {advice}"
+        if covered < 1:
+            return "handlers do not race through memory, files or the clock; preemptions=1 tries every switch"
         return f"no race through memory, files or the clock needs over {plural(covered, 'preemption')}"
 
     def _describe_bypass(self) -> str:

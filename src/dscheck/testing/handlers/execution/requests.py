@@ -104,8 +104,9 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
     def begin_group(self, *, records_segments: bool) -> None:
         self.is_in_group, self.active = True, FACTORY
         if records_segments:
-            self.segments = self.segments or SegmentLog()
-            self.record.segments = self.segments.segments
+            if not self.segments:
+                self.segments = SegmentLog()
+                self.record.segments = self.segments.segments
             with get_relay().lock():
                 for store in self._stores:
                     store.enable_footprints()

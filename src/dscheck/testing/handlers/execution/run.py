@@ -250,6 +250,9 @@ class Run:
     def _note_call(self, describe: Callable[[], Call]) -> None:
         scheduler = self._scheduler
         is_handler = self._group and get_ident() in ScheduledThread.running and not scheduler.is_over
+        if is_handler and isinstance(scheduler, RelayScheduler) and scheduler.segments:
+            with leave_scheduler():
+                scheduler.segments.add_mock_call(is_harmless=describe().effect is Effect.HARMLESS)
         if not (is_handler and self._scenario.options.compare):
             return
         actor = scheduler.active if isinstance(scheduler, RelayScheduler) else current_actor.get()

@@ -18,6 +18,7 @@ from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Foot
 DISTANT_SECONDS: Final = 50
 DISTANT_TIMER: Final = Actor(Role.SLEEPER, 1)
 """The option to run a callback that the body has set for over `DISTANT_SECONDS` later, as pools do."""
+_MOCKS: Final = frozenset({("memory", "mocks")})
 
 Pending = Mapping[Actor, Set[object]]
 """For each actor, its threads that have a request: before its turn, or blocked at the server."""
@@ -82,6 +83,11 @@ class SegmentLog:
     def add_request(self, request: RequestFootprint) -> None:
         if self._is_open:
             self.segments[-1].requests.append(request)
+
+    def add_mock_call(self, *, is_harmless: bool) -> None:
+        """A mock may stand for a service that has state."""
+        if self._is_open:
+            self.segments[-1].rest |= Footprint(reads=_MOCKS) if is_harmless else Footprint(writes=_MOCKS)
 
     def end(self, rest: Footprint, pending: Pending, ended: Set[Actor]) -> None:
         """End the open segment, if there is one. `ended` has the handlers that have returned."""
