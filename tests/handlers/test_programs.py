@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from dscheck import DscheckError
-from dscheck.testing import ServerFailed, command, concurrently, database, serve
+from dscheck.testing import ProgramFailed, command, concurrently, database, serve
 from handlers.checks import fails, is_refused, passes
 
 pytestmark = [pytest.mark.server, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
@@ -86,12 +86,24 @@ def test_commands(store, route):
 
 
 def test_command_gives_its_status_and_errors(tmp_path):
-    result = command("sh -c 'pwd; echo $NAME >&2; exit 3'", cwd=tmp_path, env={"NAME": "a b"})()
+    create = partial(command, "sh -c 'pwd; echo $NAME >&2; exit 3'", cwd=tmp_path, env={"NAME": "a b"})
+    with pytest.raises(ProgramFailed, match="`sh` exited with status 3: a b"):
+        create()()
+    result = create(check=False)()
     assert (result.status, result.output, result.errors) == (3, f"{tmp_path.resolve()}\n", "a b\n")
 
 
 def test_long_sleep_is_learned(app, store):
     assert "No serial order" in fails(post_twice(app, "/slow"), store)
+
+
+def test_sleep_that_is_too_long_needs_the_option(app, store, monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.execution.programs._MAX_LEARNED_SLEEP", 0)
+    assert "give max_sleep=" in is_refused(post_twice(app, "/slower"), store)
+
+
+def test_work_after_the_response_can_race(app, store):
+    assert "No serial order" in fails(post_twice(app, "/later"), store)
 
 
 def test_restart_resets_the_memory(store):
@@ -107,7 +119,7 @@ def test_restart_resets_the_memory(store):
 
 def test_status_500_is_an_exception(app, store):
     report = fails(post_twice(app, "/error"), store)
-    assert "raises ServerFailed" in report
+    assert "raises ProgramFailed" in report
     assert "POST /error got the status 500: ZeroDivisionError" in report
 
 
@@ -146,7 +158,7 @@ def test_unsupported_uses_are_refused(app, store):
 def test_close_kills_the_server(store):
     with start(store) as app:
         assert app.post("/").status == 200
-    with pytest.raises(ServerFailed, match="no response"):
+    with pytest.raises(ProgramFailed, match="no response"):
         app.post("/")
 
 
@@ -156,7 +168,7 @@ def test_close_kills_the_server(store):
         ("", {}, "the command is empty"),
         ("PORT=1 node x.js", {}, "there is no program 'PORT=1'.*env="),
         ("true", {"cwd": os.devnull}, "names no folder"),
-        ("sh -c 'echo error: no schema; exit 2'", {}, "`sh -c` exited with status 2: error: no schema"),
+        ("sh -c 'echo error: no schema; exit 2'", {}, "`sh` exited with status 2: error: no schema"),
     ],
 )
 def test_bad_command(words, options, message):

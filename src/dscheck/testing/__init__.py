@@ -35,7 +35,8 @@ if TYPE_CHECKING:
     from dscheck.testing.handlers.decorator import concurrently, interleavings
     from dscheck.testing.handlers.django.fixture import django_fixture
     from dscheck.testing.handlers.programs.command import command
-    from dscheck.testing.handlers.programs.server import App, ServerFailed, serve
+    from dscheck.testing.handlers.programs.program import ProgramFailed
+    from dscheck.testing.handlers.programs.server import App, serve
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
 
@@ -46,8 +47,8 @@ __all__ = [
     "Gives",
     "Keywords",
     "Options",
+    "ProgramFailed",
     "Raises",
-    "ServerFailed",
     "anomalies",
     "command",
     "concurrently",
@@ -77,7 +78,8 @@ _import_export, __dir__ = export_lazily(
         "handlers.decorator": ["concurrently", "interleavings"],
         "handlers.django.fixture": ["django_fixture"],
         "handlers.programs.command": ["command"],
-        "handlers.programs.server": ["App", "ServerFailed", "serve"],
+        "handlers.programs.program": ["ProgramFailed"],
+        "handlers.programs.server": ["App", "serve"],
         "model_runs": ["runs"],
         "strategies.histories": ["anomalies", "histories"],
     },

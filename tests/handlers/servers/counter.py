@@ -51,6 +51,8 @@ ROUTES = {
     "/racy": count,
     "/mutex": count_with_mutex,
     "/slow": lambda: count(0.15),
+    "/slower": lambda: count(2),
+    "/later": lambda: threading.Timer(0.005, count).start(),
     "/atomic": lambda: call("INCR", "n"),
     "/memory": count_in_memory,
     "/error": lambda: claim(lambda: 1 / 0),

@@ -20,6 +20,7 @@ from dscheck.testing.handlers.programs.program import Program, running_programs
 from dscheck.testing.summaries import require_nonvacuous
 
 _CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to the server itself"
+_WAIT_LONGER = "if a program works long after its response, raise max_sleep="
 
 
 class Coverage:
@@ -96,8 +97,6 @@ class Coverage:
         self._has_returned |= any(handler.error is None for handler in record.handlers.values())
         self.has_random_choice |= any(inputs.has_random_choice for inputs in record.inputs)
         self.assumptions |= record.assumptions
-        for program in record.programs:
-            self.assumptions.update(program.list_assumptions())
         for program in record.late_programs | record.silent_programs:
             self._unsteady_program = program.name
         for store in self._scenario.stores:
@@ -120,6 +119,8 @@ class Coverage:
         """Return the summary of a pass. Raises DscheckError if the test could not have failed."""
         options = self._scenario.options
         self.assumptions.update(self._scenario.scope.module_state.list_assumptions())
+        for program in self._programs:
+            self.assumptions.update(program.list_assumptions())
         if self.is_reduction_complete and self.complete_preemptions < inf:
             self.assumptions.add(self._describe_reduction())
         if self.has_random_choice:
@@ -178,6 +179,8 @@ class Coverage:
             yield Doubt("the test never called concurrently()", "pass its handlers to that function")
             return
         remedy = self._skipped_request or _CONNECT
+        if self._programs:
+            remedy += f"; {_WAIT_LONGER}"
         if unused := [store.name for store in scenario.stores if store not in self._used]:
             if unused[0] == "sqlite" and self._programs:
                 remedy = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
@@ -195,6 +198,8 @@ class Coverage:
             return "pass two or more to concurrently()"
         if self.complete_preemptions < 1 and not self.is_reduction_complete:
             return "raise schedules="
+        if self._programs:
+            return _WAIT_LONGER
         if self._scenario.stores:
             return "a blocking driver stops all tasks, so use plain functions or an async driver"
         return "tasks switch only where they wait, so let test doubles `await asyncio.sleep(0)`"

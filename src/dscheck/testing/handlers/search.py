@@ -352,11 +352,8 @@ class _Search:
             return
         if self._difference:
             notes.append(f"Another schedule matches no serial order: {self._difference.entry}")
-        notes += [
-            f"{program.name} keeps its memory between schedules. If that matters, give serve() restart=True."
-            for program in record.programs
-            if program.port and not program.restarts and failure.is_difference
-        ]
+        if failure.is_difference and any(one.port and not one.restarts for one in record.programs):
+            notes.append("A server keeps its memory between schedules. If that matters, give restart=True.")
         report = build_report(failure, record, Replay(schedule, self._seed), notes)
         if doubt := self._find_doubt(record):
             raise DscheckError(f"no verdict: {doubt}.\n\n{report}")

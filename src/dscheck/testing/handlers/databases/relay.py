@@ -9,16 +9,16 @@ from __future__ import annotations
 import gc
 import selectors
 import socket
-from _thread import RLock, start_new_thread
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from _thread import RLock, get_ident, start_new_thread
+from collections.abc import Callable
+from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import cache, partial
 from math import inf
 from time import monotonic
 from traceback import print_exception
 from typing import Final, Protocol
 
-from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
+from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store, Trait
 from dscheck.testing.handlers.databases.footprints import UNKNOWN
 from dscheck.testing.handlers.databases.sessions import Request, Session
@@ -75,7 +75,7 @@ class Link:
     def advance(self) -> None:
         """Serve requests until one is blocked or belongs to the test. If none is left, send the replies."""
         controller = self._relay.controller
-        with self._close_on_error():
+        with _CloseOnError(self):
             while not self.is_claimed and (request := self.take_request()):
                 if request.is_step and controller and controller.claim(self):
                     return
@@ -94,7 +94,7 @@ class Link:
 
     def take_request(self) -> Request | None:
         if not self.request and not self.is_closed:
-            with self._close_on_error():
+            with _CloseOnError(self):
                 self.request, self.is_sent = self.session.take_request(), False
             if self.request:
                 self._idle_seconds = 0.0
@@ -103,7 +103,7 @@ class Link:
 
     def poll(self) -> bool:
         """Send the request unless that was done, and return whether it has ended, and is not blocked."""
-        with self._close_on_error():
+        with _CloseOnError(self):
             if request := self.request:
                 self._poll(request)
         return self.request is None
@@ -137,7 +137,7 @@ class Link:
             self.store.note(Trait.HELD_REPLY)
 
     def expire(self) -> None:
-        with self._close_on_error():
+        with _CloseOnError(self):
             if self.request:
                 self.request.expire()
         self.request = None
@@ -147,12 +147,12 @@ class Link:
         if self.request or self.is_claimed:
             return
         self._idle_seconds += seconds
-        with self._close_on_error():
+        with _CloseOnError(self):
             if self.session.check_idle_time(self._idle_seconds):
                 self.store.note(Trait.IDLE_CONNECTION)
 
     def abort(self) -> None:
-        with self._relay.lock(), self._close_on_error():
+        with self._relay.lock(), _CloseOnError(self):
             self._idle_seconds = 0.0
             if self.request:
                 self.close()
@@ -199,17 +199,48 @@ class Link:
         events = selectors.EVENT_READ | (selectors.EVENT_WRITE if self._output else 0)
         self._relay.selector.modify(self._client, events, self._transfer)
 
-    @contextmanager
-    def _close_on_error(self) -> Iterator[None]:
-        try:
-            yield
-        except Exception as error:
-            if not isinstance(error, OSError | EOFError):
-                self._relay.report(error)
-            if not self.is_closed:
-                with suppress(OSError, EOFError):  # either end may be gone
-                    self._client.send(self._output + self.session.take_output())
-            self.close()
+    def close_after(self, error: Exception) -> None:
+        if not isinstance(error, OSError | EOFError):
+            self._relay.report(error)
+        if not self.is_closed:
+            with suppress(OSError, EOFError):  # either end may be gone
+                self._client.send(self._output + self.session.take_output())
+        self.close()
+
+
+# These two are classes, because each request enters them many times, and generators are slower.
+
+
+class _CloseOnError:
+    def __init__(self, link: Link) -> None:
+        self._link = link
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> bool:
+        if not isinstance(error, Exception):
+            return False
+        self._link.close_after(error)
+        return True
+
+
+class _Exclusive:
+    def __init__(self, lock: RLock) -> None:
+        self._lock = lock
+
+    def __enter__(self) -> None:
+        self._lock.acquire()
+        self._thread = ScheduledThread.running.pop(get_ident(), None)  # as `leave_scheduler` does
+        self._was_collecting = gc.isenabled()
+        gc.disable()
+
+    def __exit__(self, *_: object) -> None:
+        if self._was_collecting:
+            gc.enable()
+        if self._thread:
+            ScheduledThread.running[self._thread.ident] = self._thread
+        self._lock.release()
 
 
 class Relay:
@@ -224,19 +255,12 @@ class Relay:
         self._lock = RLock()
         self._is_serving = False
 
-    @contextmanager
-    def lock(self) -> Iterator[None]:
+    def lock(self) -> AbstractContextManager[None]:
         """Get exclusive use of the links, the sessions and the stores, with real clocks and locks.
 
         The garbage collector is off meanwhile: a finalizer that sent a request would never get its reply.
         """
-        with self._lock, leave_scheduler():
-            was_enabled = self.disable_collector()
-            try:
-                yield
-            finally:
-                if was_enabled:
-                    gc.enable()
+        return _Exclusive(self._lock)
 
     def disable_collector(self) -> bool:
         """Turn the garbage collector off, and return whether it was on."""

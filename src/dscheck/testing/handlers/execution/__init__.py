@@ -13,7 +13,7 @@ With a database, no code is traced, and handlers switch only where they make a r
 
 * `requests`: the scheduler for that, which also injects the faults.
 * `segments`: what a run has touched between two choices.
-* `relayed`: extends it to the requests that come through the relay.
+* `relayed`: extends it to the requests that come through the relay, with the help of `proxy_threads`.
 * `programs`: extends it to the requests of other processes.
 * `socket_reads`: extends it to waits for published messages, and for the responses of a program.
 * `socket_loop`: the event loop for async drivers.

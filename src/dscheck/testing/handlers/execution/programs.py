@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from math import inf
+from math import ceil, inf
 from time import monotonic, sleep
 from typing import Final
 
@@ -29,6 +29,8 @@ PATIENCE_SECONDS: Final = 5.0
 """If nothing can run, a program that seems idle gets this long to answer."""
 _PATIENT_POLL_SECONDS: Final = 0.002
 _SLEEP_MARGIN: Final = 1.25
+_MAX_LEARNED_SLEEP: Final = 1.0
+"""Sleeps are real, and may occur several times in each schedule. So the user must ask for longer ones."""
 
 
 class ProgramScheduler(RelayScheduler):
@@ -77,6 +79,8 @@ class ProgramScheduler(RelayScheduler):
         runnable = self._list_when_idle(current)
         if self._options and runnable and can_run(runnable[0]):
             self._note_waits_in_programs()
+            # A server may work after its response.
+            self.record.has_overlap |= len(self._list_pending()) > 1
         is_stuck = not any(thread.is_asleep or can_run(thread) for thread in runnable)
         if self._calls and is_stuck and (self._list_stalled() or not runnable):
             return self._wait_patiently(current)
@@ -105,6 +109,8 @@ class ProgramScheduler(RelayScheduler):
                 seconds = monotonic() - start
             runnable = self._list_when_idle(current)
             if any(map(can_run, runnable)):
+                if seconds > max(_MAX_LEARNED_SLEEP, *(program.max_sleep for program in programs)):
+                    self.fail(DscheckError(_explain_long_sleep(programs.pop(), seconds)))
                 self.record.late_programs |= programs
                 for program in programs:
                     program.allow_sleep(seconds * _SLEEP_MARGIN)
@@ -117,9 +123,12 @@ class ProgramScheduler(RelayScheduler):
 
     def _note_waits_in_programs(self) -> None:
         stalled = self._list_stalled()
-        for program in {program for thread, program in self._calls.items() if thread.actor in stalled}:
+        servers = {
+            program for thread, program in self._calls.items() if thread.actor in stalled and program.port
+        }
+        for program in servers:
             self.record.assumptions.add(
-                f"only one instance of {program.name} runs, since handlers took turns inside it; to race "
+                f"only one instance of {program.name} runs, since a request waited inside it; to race "
                 "two, call serve() twice"
             )
 
@@ -170,3 +179,11 @@ class ProgramScheduler(RelayScheduler):
     def _serve_for(self, owner: Actor, link: Link) -> None:
         self.active = owner
         self._serve_async(link)
+
+
+def _explain_long_sleep(program: Program, seconds: float) -> str:
+    return (
+        f"no verdict: {program.name} was idle for {seconds:.1f} s and then went on, as when it waits to "
+        "retry a lock, or for another service. Many schedules would take that long, so shorten the wait for "
+        f"this test. Or give max_sleep={ceil(seconds * _SLEEP_MARGIN)}, and few schedules="
+    )

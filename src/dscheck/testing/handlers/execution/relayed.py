@@ -12,7 +12,7 @@ has finished the callback that sent it.
 from __future__ import annotations
 
 import threading
-from _thread import LockType, allocate_lock, get_ident, start_new_thread
+from _thread import LockType, allocate_lock, get_ident
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
@@ -25,6 +25,7 @@ from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, Sc
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.relay import Link, get_relay
 from dscheck.testing.handlers.databases.steps import Crashed, ReplyLost
+from dscheck.testing.handlers.execution.proxy_threads import run_in_thread
 from dscheck.testing.handlers.execution.requests import RequestScheduler, can_run
 
 _OUTSIDE_POLLS: Final = 500
@@ -79,7 +80,7 @@ class RelayScheduler(RequestScheduler):
             link.is_claimed, self._sender = True, None
             self._proxies[thread] = allocate_lock()
             self._proxies[thread].acquire()
-            start_new_thread(self._serve_as_proxy, (thread, link))
+            run_in_thread(partial(self._serve_as_proxy, thread, link))
         elif self.is_over:
             link.close()
         return True
@@ -199,7 +200,9 @@ class RelayScheduler(RequestScheduler):
         while self._polled_changes != self._relay.changes:
             with self._relay.lock():
                 self._polled_changes = self._relay.changes
-                for link in [link for link in self._relay.links if link.is_claimed and link.is_sent]:
+                for link in [
+                    one for one in self._relay.links if one.is_claimed and one.is_sent and one.request
+                ]:
                     link.poll()
 
     def _wait_for_outside_threads(self) -> bool:

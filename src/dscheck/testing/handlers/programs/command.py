@@ -10,9 +10,10 @@ from pathlib import Path
 from time import sleep
 from typing import Final
 
+from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.execution.run import Run
-from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, Words
+from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, ProgramFailed, Words
 
 _RECORD_RESULT: Final = '"$@" >"$0/output"; echo $? >"$0/new"; mv "$0/new" "$0/status"'
 _POLL_SECONDS: Final = 0.002
@@ -54,15 +55,22 @@ def command(
     env: Mapping[str, object] | None = None,
     cwd: str | os.PathLike[str] | None = None,
     max_sleep: float = DEFAULT_MAX_SLEEP,
+    check: bool = True,
 ) -> Callable[[], Exit]:
     """On Linux, return a handler that runs a program, and returns its `status`, `output` and `errors`.
 
-    The arguments are those of `serve`.
+    With `check`, the handler raises `ProgramFailed` unless the status is 0. The other arguments are those of
+    `serve`.
     """
     name = Path(_Command(words, env or {}, cwd, max_sleep).words[0]).name
 
     def run() -> Exit:
-        return _Command(words, env or {}, cwd, max_sleep).run()
+        program = _Command(words, env or {}, cwd, max_sleep)
+        result = program.run()
+        if check and result.status:
+            cause = quote_fatal_error(result.errors or result.output)
+            raise ProgramFailed(f"{program.name} exited with status {result.status}: {cause}")
+        return result
 
     run.__name__ = re.sub(r"\W", "_", name)
     return run

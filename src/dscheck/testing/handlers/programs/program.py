@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
-import shlex
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
+from itertools import pairwise
 from pathlib import Path
 from shutil import which
 from tempfile import TemporaryDirectory
@@ -28,6 +29,10 @@ _IN_FOLDER: Final = 'cd "$0" && exec "$@"'
 Words = str | Sequence[str | os.PathLike[str]]
 
 running_programs: Final[list[Program]] = []
+
+
+class ProgramFailed(Exception):  # noqa: N818 - it names a finding
+    """A server has answered with the status 500 or not at all, or a command's exit status is not 0."""
 
 
 class Program:
@@ -57,8 +62,7 @@ class Program:
             raise DscheckError(
                 f"there is no program {self.words[0]!r}: check its path, and give variables with env="
             )
-        self.name = f"`{shlex.join(Path(word).name for word in self.words[:2])}`"
-        """For messages. Further arguments may contain a password."""
+        self.name = f"`{_name_command(self.words)}`"
         self.port = 0
         """The port at which it serves HTTP, if any."""
         self.restarts = False
@@ -102,6 +106,20 @@ class Program:
 
     def list_sockets(self) -> Sockets:
         return list_sockets(self.probe.list_processes())
+
+
+def _name_command(words: Sequence[str]) -> str:
+    """Return the program and its first operand. Options and URLs may contain a password.
+
+    >>> _name_command(["/bin/java", "-cp", "lib", "Shop", "ann"]), _name_command(["psql", "postgres://a:b@c"])
+    ('java Shop', 'psql')
+    """
+    operands = [
+        word
+        for before, word in pairwise(words)
+        if before[:1] != "-" and re.fullmatch(r"[\w./][\w./-]*", word)
+    ]
+    return " ".join(Path(word).name for word in [words[0], *operands[:1]])
 
 
 def find_program_at(port: int) -> Program | None:

@@ -20,15 +20,17 @@ from dscheck.recording.systems.port_variable import PORT_VARIABLE, expand_port
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.relay import HOST
 from dscheck.testing.handlers.execution.run import Run
-from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, Words, wait_until_idle
+from dscheck.testing.handlers.programs.program import (
+    DEFAULT_MAX_SLEEP,
+    Program,
+    ProgramFailed,
+    Words,
+    wait_until_idle,
+)
 
 _PATH_CHARACTERS: Final = "%/?&=:;,+@!$'()*[]"
 """These are not escaped in a path."""
 _MAX_QUOTED_BODY: Final = 300
-
-
-class ServerFailed(Exception):  # noqa: N818 - it names a finding
-    """The server has answered with the status 500, or not at all."""
 
 
 @dataclass(frozen=True)
@@ -103,7 +105,9 @@ class App:
         data: Mapping[str, object] | str | bytes | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> Response:
-        """Send a request, and return its response. It follows no redirects, and keeps no cookies.
+        """Send a request. The response has `status`, `text`, `headers` and `json()`.
+
+        It follows no redirects, and keeps no cookies.
 
         Args:
             method: Such as "PUT". `get` and `post` are shortcuts.
@@ -113,7 +117,7 @@ class App:
             headers: Further headers.
 
         Raises:
-            ServerFailed: If the status is 500, or the server closes the connection.
+            ProgramFailed: If the status is 500, or the server closes the connection.
         """
         if not path.startswith("/"):
             raise DscheckError(f'the path of a request must begin with a slash, as in "/coupons": {path!r}')
@@ -131,7 +135,7 @@ class App:
                 response = Response(reply.status, reply.read().decode(errors="backslashreplace"), reply.msg)
         except (OSError, HTTPException) as error:
             cause = quote_fatal_error(self.read_log())
-            raise ServerFailed(
+            raise ProgramFailed(
                 f"{method} {path} got no response ({error}); the server's log: {cause}"
             ) from None
         if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -140,7 +144,7 @@ class App:
             ]
             if log := self.read_log()[log_start:].strip():
                 lines.append(f"the server's log: {find_error_line(log)}")
-            raise ServerFailed("\n".join(lines))
+            raise ProgramFailed("\n".join(lines))
         return response
 
     def get(self, path: str, **options: Any) -> Response:
@@ -188,7 +192,7 @@ def serve(
 
     Args:
         command: Its words, or a text that is split as by a shell. `$PORT` is replaced.
-        env: Further environment variables. Give the server `db.url` here, or in the command.
+        env: Further environment variables. Give the server `db.url` here, or its parts, such as `db.port`.
         cwd: Its working folder.
         port: The port at which it listens. By default, it gets a free one in the variable `PORT`.
         restart: Start it again for each schedule. Otherwise, it keeps its memory.

@@ -27,6 +27,7 @@ from dscheck.testing.handlers.databases.postgres.messages import (
     build_error,
     build_parse,
     build_query,
+    encode,
     encode_texts,
     take_message,
 )
@@ -52,6 +53,7 @@ Requests = Generator[Exchange | None, None, T]
 
 _EXTENDED: Final = (Sent.PARSE, Sent.BIND, Sent.DESCRIBE, Sent.CLOSE, Sent.EXECUTE)
 _COPY: Final = (Sent.COPY_DATA, Sent.COPY_DONE, Sent.COPY_FAIL)
+_ENCODED_SYNC: Final = encode([SYNC])
 _IDLE_ERROR: Final = build_error(
     "25P03", "terminating connection due to idle-in-transaction timeout", "FATAL"
 )
@@ -72,6 +74,10 @@ def read_message(buffer: bytearray) -> Requests[Message]:
     return message
 
 
+def _is_ordinary(statement: Statement) -> bool:
+    return statement.kind in (Kind.QUERY, Kind.WRITE) and not statement.code.startswith("copy")
+
+
 class Conversation:
     def __init__(self, server: Server, backend: Backend, buffer: bytearray) -> None:
         self.backend = backend
@@ -83,6 +89,8 @@ class Conversation:
         self._tracker = Tracker(server.catalog, backend)
         self._is_ready = True
         """Whether the client has got a ReadyForQuery since its last request."""
+        self._has_sent_sync = False
+        """Whether the server already has the Sync that is the client's next message."""
         self._is_used = False
         self._has_advisory_locks = False
 
@@ -122,7 +130,8 @@ class Conversation:
                 return False
         portal = portals[-1] if portals else Portal.from_statement(classify(""))
         if batch[-1].kind == Sent.EXECUTE:
-            exchange = yield from self._execute(batch, portal)
+            self._has_sent_sync = self._may_add_sync(portal.prepared.statement)
+            exchange = yield from self._execute([*batch, SYNC] if self._has_sent_sync else batch, portal)
         elif any(message.kind == Sent.BIND for message in batch):  # a cursor, which takes its snapshot now
             exchange = yield from self._execute(batch, Portal(Prepared("", classify("DECLARE")), portal.text))
         else:
@@ -131,6 +140,11 @@ class Conversation:
         if description := find_description(exchange.replies):
             portal.prepared.description = description
         return not exchange.has_failed
+
+    def _may_add_sync(self, statement: Statement) -> bool:
+        """Return whether the client's next message is a Sync that commits nothing, and so can go along."""
+        is_in_block = self._transaction.is_block and _is_ordinary(statement)
+        return is_in_block and self._input.startswith(_ENCODED_SYNC)
 
     def _prepare(self, batch: Sequence[Message], text: str) -> Requests[Exchange]:
         """Send messages that execute nothing. An implicit transaction that they begin is ended at once."""
@@ -151,6 +165,9 @@ class Conversation:
         return True
 
     def _serve_sync(self) -> Requests[None]:
+        if self._has_sent_sync:
+            self._has_sent_sync = False
+            return
         exchange = Exchange(self._server, self.backend, [SYNC], "COMMIT (automatic)")
         exchange.is_step = self._transaction.may_have_written and not self._transaction.is_block
         if self._transaction.is_block:
@@ -197,8 +214,7 @@ class Conversation:
 
     def _is_observed(self, statement: Statement) -> bool:
         """Return whether hidden statements may ask the server for the footprint of a statement."""
-        is_ordinary = statement.kind in (Kind.QUERY, Kind.WRITE) and not statement.has("^copy")
-        return is_ordinary and self._server.footprints.is_enabled
+        return self._server.footprints.is_enabled and _is_ordinary(statement)
 
     def _may_commit(self, statement: Statement) -> bool:
         is_at_top = statement.kind is Kind.CALL and not self._transaction.is_block

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence, Set
 from dataclasses import dataclass
 from enum import Enum, auto
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Final
 
 from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED
@@ -74,14 +74,24 @@ class Statement:
     kind: Kind
 
     def has(self, pattern: str) -> bool:
-        return re.search(pattern, self.code) is not None
+        return _search(pattern, self.code)
+
+    @cached_property
+    def _calls(self) -> set[str]:
+        return set(re.findall(r"\b(\w+) ?\(", self.code))
 
     def may_write(self, built_in_names: Set[str]) -> bool:
         """Return whether others may notice the time between this statement and its commit."""
         if self.kind is Kind.QUERY:
-            calls = set(re.findall(r"\b(\w+) ?\(", self.code))
-            return not calls <= built_in_names or self.has(r"\b(update|delete|into|share)\b|advisory_xact")
+            return not self._calls <= built_in_names or self.has(
+                r"\b(update|delete|into|share)\b|advisory_xact"
+            )
         return self.kind in (Kind.WRITE, Kind.CALL, Kind.DEFINITION)
+
+
+@lru_cache(16_384)
+def _search(pattern: str, code: str) -> bool:
+    return re.search(pattern, code) is not None
 
 
 def mask(sql: str) -> str:
