@@ -333,5 +333,8 @@ def test_connection_of_another_loop_gets_advice(db):
 
     with closing(asyncio.new_event_loop()) as loop:
         connection = loop.run_until_complete(asyncpg.connect(db.url))
-        assert "another event loop" in is_refused(lambda: concurrently(read), db)
-        connection.terminate()
+        try:
+            assert "another event loop" in is_refused(lambda: concurrently(read), db)
+        finally:
+            connection.terminate()
+            loop.run_until_complete(asyncio.sleep(0))

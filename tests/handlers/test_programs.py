@@ -42,7 +42,7 @@ def post_twice(app, path):
 
 @pytest.mark.smoke
 def test_race_is_found_and_its_fix_is_complete(app, store):
-    report = fails(post_twice(app, "/racy"), store)
+    report = fails(post_twice(app, "/racy"), store, schedules=8)
     assert report.count("-- sends POST /racy") == report.count("GET n -> nil") == 2
     summary = passes(post_twice(app, "/atomic"), store, strict=True)
     assert "complete for any number of preemptions" in summary
@@ -94,7 +94,7 @@ def test_command_gives_its_status_and_errors(tmp_path):
 
 
 def test_long_sleep_is_learned(app, store):
-    assert "No serial order" in fails(post_twice(app, "/slow"), store)
+    assert "No serial order" in fails(post_twice(app, "/slow"), store, schedules=8)
 
 
 def test_sleep_that_is_too_long_needs_the_option(app, store, monkeypatch):

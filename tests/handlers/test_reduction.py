@@ -290,7 +290,7 @@ def test_stale_cache_is_found_in_a_long_handler(db):
     assert "An assertion fails" in fails(body, db)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_mock_with_state_races_in_a_long_handler(db):
     def body():
         gateway = Mock()
@@ -332,7 +332,7 @@ def test_long_report_keeps_the_reads_that_race(db):
         read_settings(partial(sql, db), 15)
         sql(db, "UPDATE a SET n = ?", value + 1)
 
-    report = fails(lambda: concurrently(add, add), db)
+    report = fails(lambda: concurrently(add, add), db, schedules=6)
     assert "more; see pytest -v" in report
     assert report.count("SELECT n FROM a -> 0") == 2
 

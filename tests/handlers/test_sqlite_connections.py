@@ -29,7 +29,7 @@ class Recorder(StepScheduler, Step):
         self.steps.insert(-1, ("wait", timeout))
         return is_ready()
 
-    def end(self, result):
+    def end(self, result, footprint=None):
         self.amend(result)
         if self.fault:
             raise self.fault

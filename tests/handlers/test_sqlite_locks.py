@@ -96,7 +96,7 @@ class ScheduledClient(RealClient, StepScheduler, Step):
         self.is_ready = is_ready
         return self.turn.acquire()
 
-    def end(self, result):
+    def end(self, result, footprint=None):
         pass
 
     amend = end

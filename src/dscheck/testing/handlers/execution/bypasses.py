@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import asyncio.selector_events
 import socket
 import sys
 from _thread import get_ident
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import Any
+from typing import Any, Final
 from unittest.mock import patch
 
 from dscheck.common.errors import DscheckError
@@ -18,6 +19,8 @@ from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledT
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
 from dscheck.testing.handlers.execution.records import RunRecord
 from dscheck.testing.handlers.programs.program import find_program_at
+
+_TRANSPORT: Final[Any] = vars(asyncio.selector_events)["_SelectorSocketTransport"]
 
 
 @contextmanager
@@ -71,15 +74,17 @@ def refuse_older_loops(scheduler: ThreadScheduler, is_in_group: Callable[[], boo
 
 @contextmanager
 def note_older_loops(record: RunRecord) -> Iterator[None]:
-    """Note a task that waits for a connection or a lock of another event loop, which will never run."""
-    real_create = asyncio.BaseEventLoop.create_future
+    """Note a task that writes to a connection of another event loop, which will never read the reply."""
 
-    def create(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
-        if not isinstance(loop, ScheduledLoop) and isinstance(asyncio._get_running_loop(), ScheduledLoop):
-            record.uses_older_loop = True
-        return real_create(loop)
+    def wrap(write: Callable[..., None]) -> Callable[..., None]:
+        def noting_write(transport: Any, *arguments: Any) -> None:
+            is_in_task = isinstance(asyncio._get_running_loop(), ScheduledLoop)
+            record.uses_older_loop |= is_in_task and not isinstance(transport._loop, ScheduledLoop)
+            write(transport, *arguments)
 
-    with patch.object(asyncio.BaseEventLoop, "create_future", create):
+        return noting_write
+
+    with patch.multiple(_TRANSPORT, write=wrap(_TRANSPORT.write), writelines=wrap(_TRANSPORT.writelines)):
         yield
 
 

@@ -100,7 +100,7 @@ class RunRecord:
     has_moved_rows: bool = False
     """Whether it began with the saved rows in another order."""
     uses_older_loop: bool = False
-    """Whether a task has used an object of an event loop that is older than the run."""
+    """Whether a task has used a connection of an event loop that is older than the run."""
 
     @property
     def reads_stopped_clock(self) -> bool:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
 _ESTABLISHED, _LISTENING = "01", "0A"
+_ROW: Final = re.compile(rf":(\w{{4}}) \w+:(\w{{4}}) ({_ESTABLISHED}|{_LISTENING})(?: +\S+){{5}} +(\d+)")
+"""The two ports, the state and the inode."""
 _TABLES: Final = ("/proc/net/tcp", "/proc/net/tcp6")
 
 
@@ -28,16 +31,11 @@ def list_sockets(processes: Iterable[int]) -> Sockets:
                     targets.add(os.readlink(f"/proc/{process}/fd/{name}"))
     sockets = Sockets(set(), set())
     for table in filter(Path.exists, map(Path, _TABLES)):
-        for line in table.read_text("ascii").splitlines()[1:]:
-            _slot, local, remote, state, *_, inode = line.split()[:10]
+        for local, remote, state, inode in _ROW.findall(table.read_text("ascii")):
             if f"socket:[{inode}]" not in targets:
                 continue
             if state == _LISTENING:
-                sockets.listening.add(_parse_port(local))
-            elif state == _ESTABLISHED:
-                sockets.connected.add((_parse_port(local), _parse_port(remote)))
+                sockets.listening.add(int(local, 16))
+            else:
+                sockets.connected.add((int(local, 16), int(remote, 16)))
     return sockets
-
-
-def _parse_port(address: str) -> int:
-    return int(address.rpartition(":")[2], 16)

@@ -102,11 +102,12 @@ class Data:
         relations = [relation for relation in _parse_relations(listing) if relation.kind != _SEQUENCE]
         changed = self._find_changed([relation for relation in relations if relation in self._contents])
         self._changed_at = {snapshot: changed}
-        self._changes = {
-            table: self._large[table].find_changes() for table in changed if table in self._large
-        }
+        self._find_changed_rows(changed)
         unchanged = self._contents.keys() - changed
         return [self._contents[one] if one in unchanged else self._read_changed(one) for one in relations]
+
+    def _find_changed_rows(self, tables: Sequence[_Relation]) -> None:
+        self._changes = {table: self._large[table].find_changes() for table in tables if table in self._large}
 
     def _read_changed(self, relation: _Relation) -> Table:
         if changes := self._changes.get(relation):
@@ -123,7 +124,8 @@ class Data:
     def restore(self) -> None:
         [snapshot] = self._admin.query_prepared(_SELECT_SNAPSHOT)
         if (changed := self._changed_at.get(snapshot)) is None:
-            changed, self._changes = self._find_changed(list(self._contents)), {}
+            changed = self._find_changed(list(self._contents))
+            self._find_changed_rows(changed)
         for table in changed:
             if changes := self._changes.get(table):
                 self._restore_rows(table, changes)
