@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -67,11 +68,15 @@ def test_correct_route_passes(program, db, route):
     assert "warning" not in summary
 
 
-def test_requests_on_a_shared_connection_are_in_their_own_columns():
+def serve_shared(store, **variables):
     if not shutil.which("node"):
         pytest.skip("needs Node")
     script = Path(__file__).with_name("servers") / "shared.js"
-    with database("redis") as store, serve(["node", script], env={"REDIS_PORT": store.port}) as app:
+    return serve(["node", script], env={"REDIS_PORT": store.port, **variables})
+
+
+def test_requests_on_a_shared_connection_are_in_their_own_columns():
+    with database("redis") as store, serve_shared(store) as app:
         report = fails(lambda: concurrently(lambda: app.post("/ann"), lambda: app.post("/bob")), store)
     columns = {
         name: {line.index("SET") for line in report.splitlines() if f"SET owner {name}" in line}
@@ -79,6 +84,15 @@ def test_requests_on_a_shared_connection_are_in_their_own_columns():
     }
     [header] = [line for line in report.splitlines() if line.strip().startswith("handler 1  ")]
     assert columns == {"ann": {header.index("handler 1")}, "bob": {header.index("handler 2")}}
+
+
+def test_periodic_event_loop_causes_no_alarm():
+    """Its short timers hide the one for a write after the response."""
+    with database("redis") as store, serve_shared(store, INTERVAL=10) as app:
+        handlers = [partial(app.post, "/late")] * 2
+        summary = passes(lambda: concurrently(*handlers), store, allow_vacuous=True)
+    assert "which are only a sample" in summary
+    assert "not compared" not in summary
 
 
 def test_pool_of_one_connection_prevents_the_race(program, db):

@@ -5,6 +5,8 @@ require("readline")
   .createInterface({ input: connection })
   .on("line", (reply) => waiting.shift()(reply));
 
+if (process.env.INTERVAL) setInterval(() => {}, process.env.INTERVAL);
+
 function call(...words) {
   connection.write(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`);
   return new Promise((resolve) => waiting.push(resolve));
@@ -12,6 +14,7 @@ function call(...words) {
 
 require("http")
   .createServer(async (request, response) => {
+    if (request.url === "/late") return response.end(void setTimeout(call, 60, "INCR", "count"));
     const isFree = (await call("EXISTS", "owner")) === ":0";
     if (isFree) await call("SET", "owner", request.url.slice(1));
     response.end(String(isFree));

@@ -217,7 +217,7 @@ class Coverage:
         wanted = self._scenario.options.preemptions or 1
         if self._unsteady_program:
             yield (
-                f"{self._unsteady_program} waited for something other than its databases, such as a long "
+                f"{self._unsteady_program} waited for something that dscheck cannot see, such as a "
                 "timer or another service, so some orders were not tried"
             )
         elif not self.is_repeatable:

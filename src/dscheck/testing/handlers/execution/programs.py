@@ -82,8 +82,10 @@ class ProgramScheduler(RelayScheduler):
             # A server may work after its response.
             self.record.has_overlap |= len(self._list_pending()) > 1
         is_stuck = not any(thread.is_asleep or can_run(thread) for thread in runnable)
-        if self._calls and is_stuck and (self._list_stalled() or not runnable):
-            return self._wait_patiently(current)
+        if is_stuck and self._calls and (self._list_stalled() or not runnable):
+            return self._wait_for_answer(current)
+        if is_stuck and (programs := {one for one in self.record.programs if one.probe.hides_timers}):
+            return self._wait_for_activity(current, programs, max(one.max_sleep for one in programs))
         return runnable
 
     def _list_when_idle(self, current: ScheduledThread) -> list[ScheduledThread]:
@@ -94,32 +96,46 @@ class ProgramScheduler(RelayScheduler):
         return super()._list_runnable(current)
 
     def _wait_for_programs(self) -> None:
+        if self.is_over:
+            return
         try:
             with leave_scheduler():
                 wait_until_idle(running_programs)
         except DscheckError as error:
             self.fail(error)
 
-    def _wait_patiently(self, current: ScheduledThread) -> list[ScheduledThread]:
+    def _wait_for_answer(self, current: ScheduledThread) -> list[ScheduledThread]:
         """Before a timeout or a hang, give real time to a program that has a long timer, or calls another."""
-        start, programs = monotonic(), set(self._calls.values())
+        programs = set(self._calls.values())
+        runnable = self._wait_for_activity(current, programs, PATIENCE_SECONDS)
+        if not any(map(can_run, runnable)):
+            self.record.silent_programs |= programs
+            for program in programs:
+                program.has_unanswered_request = True
+        return runnable
+
+    def _wait_for_activity(
+        self, current: ScheduledThread, programs: set[Program], limit: float
+    ) -> list[ScheduledThread]:
+        """Wait up to `limit` seconds for programs that seem idle, and note it if they go on."""
+        start = monotonic()
         while True:
             with leave_scheduler():
                 sleep(_PATIENT_POLL_SECONDS)
                 seconds = monotonic() - start
             runnable = self._list_when_idle(current)
             if any(map(can_run, runnable)):
-                if seconds > max(_MAX_LEARNED_SLEEP, *(program.max_sleep for program in programs)):
-                    self.fail(DscheckError(_explain_long_sleep(programs.pop(), seconds)))
-                self.record.late_programs |= programs
-                for program in programs:
-                    program.allow_sleep(seconds * _SLEEP_MARGIN)
+                self._note_late_activity(programs, seconds)
                 return runnable
-            if seconds > PATIENCE_SECONDS or self.is_over:
-                self.record.silent_programs |= programs
-                for program in programs:
-                    program.has_unanswered_request = True
+            if seconds > limit or self.is_over:
                 return runnable
+
+    def _note_late_activity(self, programs: set[Program], seconds: float) -> None:
+        self.record.late_programs |= programs
+        for program in programs:
+            if seconds > max(_MAX_LEARNED_SLEEP, program.max_sleep):
+                self.fail(DscheckError(_explain_long_sleep(program, seconds)))
+            program.allow_sleep(seconds * _SLEEP_MARGIN)
 
     def _note_waits_in_programs(self) -> None:
         stalled = self._list_stalled()

@@ -44,7 +44,7 @@ class _Command(Program):
                     while not status.exists() and not self.server.describe_failure():
                         sleep(_POLL_SECONDS)
             output = (self.folder / "output").read_text("utf-8", errors="backslashreplace")
-            return Exit(int(status.read_text("ascii")), output, self.server.read_log())
+            return Exit(int(status.read_text("ascii")), output, self.read_log())
         finally:
             self.stop()
 

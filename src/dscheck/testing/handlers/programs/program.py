@@ -74,7 +74,8 @@ class Program:
         with leave_scheduler():
             self.folder = Path(self._cleanup.enter_context(TemporaryDirectory(prefix="dscheck-program-")))
             command = ["sh", "-c", _IN_FOLDER, str(self._cwd), *self._build_command()]
-            self.server = Server(command, self.folder / "output.log", settings=self.env)
+            self._log = self.folder / "output.log"
+            self.server = Server(command, self._log, settings=self.env)
             self._cleanup.callback(self.server.kill)
             self.server.start()
         self.probe = IdlenessProbe(lambda: self.server.processes, self.max_sleep)
@@ -95,8 +96,15 @@ class Program:
             self.stop()
             self.start()
 
-    def read_log(self) -> str:
-        return self.server.read_log() if self in running_programs else ""
+    def measure_log(self) -> int:
+        return self._log.stat().st_size if self in running_programs else 0
+
+    def read_log(self, start: int = 0) -> str:
+        if self not in running_programs:
+            return ""
+        with self._log.open("rb") as log:
+            log.seek(start)
+            return log.read().decode(errors="replace")
 
     def allow_sleep(self, seconds: float) -> None:
         self.max_sleep = self.probe.max_sleep = max(self.max_sleep, seconds)

@@ -127,7 +127,7 @@ class App:
         all_headers = {name.title(): value for name, value in (headers or {}).items()}
         if content_type:
             all_headers.setdefault("Content-Type", content_type)
-        log_start = len(self.read_log())
+        log_start = self._program.measure_log()
         try:
             with closing(HTTPConnection(HOST, self._program.port, timeout=None)) as connection:
                 connection.request(method, quote(path, _PATH_CHARACTERS), body, all_headers)
@@ -142,7 +142,7 @@ class App:
             lines = [
                 f"{method} {path} got the status 500: {' '.join(response.text.split())[:_MAX_QUOTED_BODY]}"
             ]
-            if log := self.read_log()[log_start:].strip():
+            if log := self._program.read_log(log_start).strip():
                 lines.append(f"the server's log: {find_error_line(log)}")
             raise ProgramFailed("\n".join(lines))
         return response
