@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from dscheck import DscheckError
+from dscheck.recording.processes import limit_starts
 from dscheck.testing import ProgramFailed, command, concurrently, database, serve
 from handlers.checks import fails, is_refused, passes
 
@@ -168,12 +169,17 @@ def test_close_kills_the_server(store):
         ("", {}, "the command is empty"),
         ("PORT=1 node x.js", {}, "there is no program 'PORT=1'.*env="),
         ("true", {"cwd": os.devnull}, "names no folder"),
-        ("sh -c 'echo error: no schema; exit 2'", {}, "`sh` exited with status 2: error: no schema"),
+        ("sh -c 'echo error: no schema; exit 2'", {}, "`sh` exited before it listened: error: no schema"),
     ],
 )
 def test_bad_command(words, options, message):
     with pytest.raises(DscheckError, match=message):
         serve(words, **options)
+
+
+def test_server_that_does_not_listen():
+    with limit_starts(0.01), pytest.raises(DscheckError, match=r"did not listen .* Let it use \$PORT"):
+        serve("sleep 1000")
 
 
 def test_port_that_is_taken():

@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.log_errors import find_error_line, quote_fatal_error
-from dscheck.recording.processes import NotReadyError, find_free_port
+from dscheck.recording.processes import find_free_port, get_start_timeout, wait_until
 from dscheck.recording.systems.port_variable import PORT_VARIABLE, expand_port
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.relay import HOST
@@ -70,13 +70,21 @@ class _HttpProgram(Program):
         ]
 
     def _wait_until_ready(self) -> None:
+        seconds = get_start_timeout()
         with leave_scheduler():
-            try:
-                self.server.wait_until(self._accepts_connections, f"it to listen on {HOST}:{self.port}")
-            except NotReadyError as error:
-                raise DscheckError(f"{self.name} {error.problem.partition(' ')[2]}") from None
-            except DscheckError as error:  # both messages begin with the name of the shell
-                raise DscheckError(f"{self.name} {str(error).partition(' ')[2]}") from None
+            has_changed = wait_until(
+                lambda: self._accepts_connections() or not self.server.processes, seconds
+            )
+            if not has_changed:
+                ports = ", ".join(map(str, sorted(self.list_sockets().listening))) or "none"
+                raise DscheckError(
+                    f"{self.name} did not listen on {HOST}:{self.port} within {seconds:g} s (its ports: {ports}). "
+                    f"Let it use $PORT, or give port=. Its log: {find_error_line(self.read_log(), last=True)}"
+                )
+            if not self._accepts_connections():
+                raise DscheckError(
+                    f"{self.name} exited before it listened: {quote_fatal_error(self.read_log())}"
+                )
             wait_until_idle([self])
 
     def _accepts_connections(self) -> bool:
