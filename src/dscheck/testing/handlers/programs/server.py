@@ -78,8 +78,8 @@ class _HttpProgram(Program):
             if not has_changed:
                 ports = ", ".join(map(str, sorted(self.list_sockets().listening))) or "none"
                 raise DscheckError(
-                    f"{self.name} did not listen on {HOST}:{self.port} within {seconds:g} s (its ports: {ports}). "
-                    f"Let it use $PORT, or give port=. Its log: {find_error_line(self.read_log(), last=True)}"
+                    f"{self.name} did not listen on {HOST}:{self.port} within {seconds:g} s (its ports: "
+                    f"{ports}). Let it use $PORT, or give port=. Its log: {find_error_line(self.read_log())}"
                 )
             if not self._accepts_connections():
                 raise DscheckError(
