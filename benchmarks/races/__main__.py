@@ -142,7 +142,7 @@ def print_row(cells: Sequence[str]) -> None:
 def compare(into: Path, names: Sequence[str], *, with_peer: bool) -> bool:
     """Print the table, and return whether dscheck found every race and passed every fix."""
     columns = ["bug", "CPU s", "fix", "CPU s"]
-    header = ["case", "store", *columns]
+    header = ["case", "store", *columns, "pass"]
     if with_peer:
         header += [f"frontrun: {column}" for column in columns]
     print_row(header)
@@ -151,9 +151,11 @@ def compare(into: Path, names: Sequence[str], *, with_peer: bool) -> bool:
     for name in names:
         case = CASES[name]
         bug = describe(run_dscheck(into, name, is_fixed=False), [case.message], is_fixed=False)
-        fix = describe(run_dscheck(into, name, is_fixed=True), ["InterleavingFailed"], is_fixed=True)
+        fixed_run = run_dscheck(into, name, is_fixed=True)
+        fix = describe(fixed_run, ["InterleavingFailed"], is_fixed=True)
+        headline = re.search(r"[\d,]+ schedules passed.*", fixed_run.output)
         are_right.append((bug[0], fix[0]) == ("found", "passed"))
-        cells = [name, case.store or "none", *bug, *fix]
+        cells = [name, case.store or "none", *bug, *fix, headline[0] if headline else ""]
         if with_peer:
             messages = ["Error: Counterexample", case.message]  # frontrun re-raises a thread's exception
             for is_fixed in (False, True):
