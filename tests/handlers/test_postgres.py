@@ -291,7 +291,8 @@ def large():
         yield large
 
 
-def test_each_run_begins_with_the_rows_of_a_large_table(large):
+@pytest.mark.parametrize("last", ["SELECT 1", "CLUSTER jobs USING jobs_pkey"])
+def test_each_run_begins_with_the_rows_of_a_large_table(large, last):
     contents, places = set(), set()
 
     def change(id):
@@ -304,10 +305,12 @@ def test_each_run_begins_with_the_rows_of_a_large_table(large):
             contents.add(tuple(execute("SELECT * FROM jobs")))
             places.add(tuple(execute("SELECT ctid FROM jobs WHERE id = 1")))
         concurrently(partial(change, 2), partial(change, 1400))
+        with connect(large) as execute:
+            execute(last)
 
     passes(body, large, compare=False, preemptions=1)
     assert list(map(len, contents)) == [1500]
-    assert len(places) > 1, "the table was always rewritten"
+    assert (len(places) > 1) == (last == "SELECT 1"), "only the changed rows should be restored"
 
 
 @pytest.mark.parametrize("lock", ["", "FOR UPDATE"])

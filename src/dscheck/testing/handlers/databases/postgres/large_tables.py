@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from dscheck.testing.handlers.databases.base import parse_json
 from dscheck.testing.handlers.databases.postgres.backend import Backend
+from dscheck.testing.handlers.databases.postgres.values import quote
 
 MIN_ROWS: Final = 1_000
 _MAX_CHANGED_SHARE: Final = 0.2
@@ -33,6 +34,7 @@ class LargeTable:
     def __init__(self, admin: Backend, name: str, rows: Sequence[Row], places: Sequence[str]) -> None:
         self._admin, self._name, self._rows = admin, name, rows
         self.has_moved_rows = False
+        self._file = self._read_file()
         self._ranges: dict[int, dict[str, int]] = {}
         """For each range of pages, the index of the saved row at each `ctid`."""
         self._note_places(range(len(rows)), places)
@@ -44,6 +46,8 @@ class LargeTable:
 
     def find_changes(self) -> Changes | None:
         """Return None if it is better to read the whole table."""
+        if self._read_file() != self._file:  # `CLUSTER` and `VACUUM FULL` move the rows to another
+            return None
         admin, limit = self._admin, int(len(self._rows) * _MAX_CHANGED_SHARE)
         counts = admin.query(*(f"SELECT count(*) {self._select_old(number)}" for number in self._ranges))
         removed: set[int] = set()
@@ -52,7 +56,7 @@ class LargeTable:
                 [places] = admin.query(f"SELECT string_agg(ctid::text, ' ') {self._select_old(number)}")
                 kept = set(places.split())
                 removed.update(index for place, index in indexes.items() if place not in kept)
-                if len(removed) > limit or not kept <= indexes.keys():  # `CLUSTER` moves rows
+                if len(removed) > limit:
                     return None
         [added] = admin.query(f"SELECT json_agg(t.*) FROM ONLY {self._name} t WHERE {self.is_new}")
         return Changes(removed, parse_json(added or "[]"))
@@ -79,6 +83,9 @@ class LargeTable:
             page = int(place[1 : place.index(",")])
             self._ranges.setdefault(page // _PAGES_PER_RANGE, {})[place] = index
         [self._transaction] = self._admin.query("SELECT xid(pg_current_xact_id())")
+
+    def _read_file(self) -> str:
+        return self._admin.query(f"SELECT pg_relation_filenode({quote(self._name)})")[0]
 
     def _select_old(self, number: int) -> str:
         start, end = number * _PAGES_PER_RANGE, (number + 1) * _PAGES_PER_RANGE
