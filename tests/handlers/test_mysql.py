@@ -54,7 +54,7 @@ def call(db, method):
 @pytest.fixture(scope="module", params=[system_param("mariadb"), system_param("mysql")])
 def server(request):
     """A server that stands for a user's."""
-    settings = {"performance-schema": "ON", "auto-generate-certs": "ON"}
+    settings = {"performance-schema": "ON", "auto-generate-certs": "ON", "local-infile": "ON"}
     with MySQL.started(settings=settings) if request.param == "mysql" else MariaDB.started() as system:
         sql(system.url, f"CREATE USER ann@localhost IDENTIFIED BY '{PASSWORD}'")
         sql(system.url, "GRANT PROCESS, CREATE USER ON *.* TO ann@localhost")

@@ -45,7 +45,7 @@ class Server:
         if len(split_nodes(url)) > 1:
             raise DscheckError("the URL names several servers of MySQL: name only the primary")
         require_posix("testing with MySQL")
-        settings = {"performance-schema": "ON"} if launcher is MySQL else {}
+        settings = {"performance-schema": "ON", "local-infile": "ON"} if launcher is MySQL else {}
         self._system = system = launch(launcher, cleanup, url=url, settings=settings)
         with system.explain_errors():
             self.admin = Connection(system, cleanup.enter_context(closing(system._open())))
