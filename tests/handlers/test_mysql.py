@@ -54,12 +54,13 @@ def call(db, method):
 @pytest.fixture(scope="module", params=[system_param("mariadb"), system_param("mysql")])
 def server(request):
     """A server that stands for a user's."""
-    settings = {"performance-schema": "ON", "auto-generate-certs": "ON", "local-infile": "ON"}
+    settings = {"performance-schema": "ON", "auto-generate-certs": "ON"}
     with MySQL.started(settings=settings) if request.param == "mysql" else MariaDB.started() as system:
         sql(system.url, f"CREATE USER ann@localhost IDENTIFIED BY '{PASSWORD}'")
         sql(system.url, "GRANT PROCESS, CREATE USER ON *.* TO ann@localhost")
         sql(system.url, "GRANT SELECT ON performance_schema.* TO ann@localhost")
         sql(system.url, "GRANT ALL ON `dscheck%`.* TO ann@localhost WITH GRANT OPTION")
+        sql(system.url, "SET GLOBAL local_infile = ON")
         sql(system.url, f"CREATE DATABASE theirs; USE theirs; {STOCK}")
         yield system
 
