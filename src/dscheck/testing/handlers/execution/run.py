@@ -14,7 +14,7 @@ from collections.abc import Callable, Hashable, Sequence
 from contextlib import ExitStack
 from contextvars import copy_context
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from threading import get_ident
 from traceback import walk_stack
 from typing import Any, ClassVar, Final
@@ -249,7 +249,8 @@ class Run:
 
     def _note_call(self, describe: Callable[[], Call]) -> None:
         scheduler = self._scheduler
-        is_handler = self._group and get_ident() in ScheduledThread.running and not scheduler.is_over
+        is_handler = self._is_in_handler() and not scheduler.is_over
+        describe = cache(describe)
         if is_handler and isinstance(scheduler, RelayScheduler) and scheduler.segments:
             with leave_scheduler():
                 scheduler.segments.add_mock_call(is_harmless=describe().effect is Effect.HARMLESS)

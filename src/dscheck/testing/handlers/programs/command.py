@@ -6,11 +6,12 @@ import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from pathlib import Path
-from time import sleep
 from typing import Final
 
 from dscheck.recording.log_errors import quote_fatal_error
+from dscheck.recording.processes import wait_until
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.execution.run import Run
 from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, ProgramFailed, Words
@@ -41,8 +42,9 @@ class _Command(Program):
             status = self.folder / "status"
             if not (Run.current and Run.current.wait_for_program(self, status.exists)):
                 with leave_scheduler():
-                    while not status.exists() and not self.server.describe_failure():
-                        sleep(_POLL_SECONDS)
+                    wait_until(
+                        lambda: status.exists() or bool(self.server.describe_failure()), inf, _POLL_SECONDS
+                    )
             output = (self.folder / "output").read_text("utf-8", errors="backslashreplace")
             return Exit(int(status.read_text("ascii")), output, self.read_log())
         finally:

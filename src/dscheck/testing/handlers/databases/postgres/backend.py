@@ -22,7 +22,7 @@ from dscheck.testing.handlers.databases.postgres.messages import (
     build_query,
     encode,
     read_error,
-    take_messages,
+    take_message,
 )
 
 HIDDEN_NAME: Final = "dscheck"
@@ -110,7 +110,7 @@ class Backend:
         if not (data := self._socket.recv(_READ_SIZE)):
             raise ConnectionResetError
         self._input += data
-        for message in take_messages(self._input):
+        while message := take_message(self._input):
             if message.kind == Reply.READY:
                 self.status, self.is_busy = message.body, False
             elif message.kind in (Reply.NOTIFICATION, Reply.SETTING):

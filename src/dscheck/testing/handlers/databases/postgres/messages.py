@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from struct import Struct
 from typing import Final, NamedTuple
 
 
@@ -33,7 +32,6 @@ class Message(NamedTuple):
 SYNC: Final = Message(Sent.SYNC)
 FLUSH: Final = Message(Sent.FLUSH)
 FIRST_USER_OID: Final = 16384
-_HEADER: Final = Struct("!BI")
 
 
 def encode(messages: Iterable[Message]) -> bytes:
@@ -48,19 +46,6 @@ def take_message(buffer: bytearray) -> Message | None:
     message = Message(buffer[0], bytes(buffer[5:end]))
     del buffer[:end]
     return message
-
-
-def take_messages(buffer: bytearray) -> list[Message]:
-    """Remove all whole messages from a buffer."""
-    messages, start = [], 0
-    while start + _HEADER.size <= len(buffer):
-        kind, size = _HEADER.unpack_from(buffer, start)
-        if (end := start + 1 + max(4, size)) > len(buffer):
-            break
-        messages.append(Message(kind, bytes(buffer[start + _HEADER.size : end])))
-        start = end
-    del buffer[:start]
-    return messages
 
 
 def encode_texts(*texts: str) -> bytes:
