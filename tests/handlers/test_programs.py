@@ -107,6 +107,14 @@ def test_work_after_the_response_can_race(app, store):
     assert "No serial order" in fails(post_twice(app, "/later"), store)
 
 
+def test_late_write_of_a_periodic_thread_is_awaited(store):
+    env = {"REDIS_PORT": store.port, "RUNS_JOBS": 1}
+    with serve([*COUNTER, "$PORT"], env=env, max_sleep=0.5) as app:
+        summary = passes(post_twice(app, "/queued"), store, allow_vacuous=True, schedules=4)
+    assert "which are only a sample" in summary
+    assert "waited for something that dscheck cannot see" in summary
+
+
 def test_restart_resets_the_memory(store):
     def body():
         assert app.post("/memory").text == "1"

@@ -7,6 +7,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+due_times = []
 visits = 0
 mutex = threading.Lock()
 
@@ -43,6 +44,14 @@ def count_with_mutex():
         return count()
 
 
+def run_jobs():
+    while True:
+        time.sleep(0.02)
+        while due_times and due_times[0] < time.monotonic():
+            due_times.pop(0)
+            call("INCR", "n")
+
+
 def wait_forever():
     threading.Event().wait()
 
@@ -53,6 +62,7 @@ ROUTES = {
     "/slow": lambda: count(0.15),
     "/slower": lambda: count(2),
     "/later": lambda: threading.Timer(0.005, count).start(),
+    "/queued": lambda: due_times.append(time.monotonic() + 0.02),
     "/atomic": lambda: call("INCR", "n"),
     "/memory": count_in_memory,
     "/error": lambda: claim(lambda: 1 / 0),
@@ -75,6 +85,8 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
 
 
+if "RUNS_JOBS" in os.environ:
+    threading.Thread(target=run_jobs, daemon=True).start()
 if sys.argv[1].isdigit():
     ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever(poll_interval=60)
 else:

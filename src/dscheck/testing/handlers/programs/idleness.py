@@ -15,7 +15,7 @@ from contextlib import suppress
 from time import monotonic
 from typing import Final, NamedTuple
 
-from dscheck.testing.handlers.programs.timers import Wait, read_wait
+from dscheck.testing.handlers.programs.timers import read_timeout
 
 _SLEEPING_OR_ENDED: Final = (b"S", b"Z", b"X")
 _PERIODIC_TIMERS: Final = 4
@@ -40,8 +40,6 @@ class _Timers(NamedTuple):
 class IdlenessProbe:
     def __init__(self, list_processes: Callable[[], Sequence[int]], max_sleep: float) -> None:
         self.max_sleep = max_sleep
-        self.hides_timers = False
-        """Whether an event loop is periodic, so that its other timers cannot be seen."""
         self._list_processes = list_processes
         self._processes: Sequence[int] = ()
         self._newest_pid = b""
@@ -50,6 +48,11 @@ class IdlenessProbe:
         self._on_short_timer: set[str] = set()
         self._timers: dict[str, _Timers] = {}
         self._periodic: set[str] = set()
+
+    @property
+    def hides_timers(self) -> bool:
+        """Whether a thread is periodic, so that its timers for real work are ignored too."""
+        return bool(self._periodic)
 
     def note_input(self) -> None:
         self._timers.clear()
@@ -80,18 +83,15 @@ class IdlenessProbe:
         for task, thread in self._threads.items():
             if thread != earlier.get(task):
                 self._on_short_timer.discard(task)
-                if thread.is_sleeping and task not in self._periodic:
-                    self._note_wait(task, read_wait(task))
+                if thread.is_sleeping and task not in self._periodic and read_timeout(task) <= self.max_sleep:
+                    self._add_short_timer(task)
         return self._threads != earlier
 
-    def _note_wait(self, task: str, wait: Wait) -> None:
-        if wait.seconds > self.max_sleep:
-            return
+    def _add_short_timer(self, task: str) -> None:
         first_start, number = self._timers.get(task, (monotonic(), 0))
         self._timers[task] = _Timers(first_start, number + 1)
         if number >= _PERIODIC_TIMERS and monotonic() - first_start > _PERIODIC_SECONDS:
             self._periodic.add(task)
-            self.hides_timers |= wait.is_for_input
         else:
             self._on_short_timer.add(task)
 

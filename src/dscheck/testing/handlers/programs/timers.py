@@ -7,7 +7,7 @@ import platform
 import struct
 import time
 from math import inf
-from typing import Final, NamedTuple
+from typing import Final
 
 _NAMES: Final = {
     "x86_64": {
@@ -50,25 +50,17 @@ _TIMER_ABSTIME: Final = 1
 _FUTEX_COMMAND_MASK, _FUTEX_WAIT, _FUTEX_CLOCK_REALTIME = 0x7F, 0, 0x100
 
 
-class Wait(NamedTuple):
-    seconds: float
-    """The time after which the thread wakes up, or `inf` if that is unknown."""
-    is_for_input: bool = False
-    """Whether it also waits for sockets, as an event loop does."""
-
-
-def read_wait(task: str) -> Wait:
-    """Return the wait of the thread with this folder in /proc."""
+def read_timeout(task: str) -> float:
+    """Return the seconds after which the thread with this folder in /proc wakes up, or `inf` if unknown."""
     try:
         with open(f"{task}/syscall", "rb", buffering=0) as file:
             number, *arguments = (int(word, 0) for word in file.read().split())
-        name = _NAMES.get(number, "")
-        return Wait(_read_timeout(task, name, arguments), is_for_input="poll" in name or "select" in name)
+        return _decode_timeout(task, _NAMES.get(number, ""), arguments)
     except (OSError, ValueError, struct.error):  # it has woken up or ended, or its user is another
-        return Wait(inf)
+        return inf
 
 
-def _read_timeout(task: str, name: str, arguments: list[int]) -> float:
+def _decode_timeout(task: str, name: str, arguments: list[int]) -> float:
     if name in _MILLISECONDS:
         milliseconds = arguments[_MILLISECONDS[name]] & 0xFFFFFFFF  # -1 becomes 50 days
         return milliseconds / 1000
