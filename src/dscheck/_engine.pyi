@@ -495,6 +495,21 @@ class Heap:
 # -- explicit-state search
 
 @final
+class BitRows:
+    """Rows of bits. The first bit of a row is the lowest of its first byte."""
+
+    def __new__(cls, width: int) -> Self:
+        """`width` is the number of bytes in a row, a multiple of 8."""
+    def extend(self, rows: bytes) -> None: ...
+    def find_hitting_sets(
+        self, target: bytes, allowed: bytes, *, size: int, count: int, work: int
+    ) -> tuple[list[list[int]] | None, int]:
+        """Return sets of allowed bits in which every row differs from the target, and the work spent.
+
+        There are at most `count` sets, of at most `size` bits. None means that no set of any size exists.
+        """
+
+@final
 class Report:
     """The result and statistics of a search."""
 

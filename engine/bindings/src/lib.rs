@@ -5,7 +5,8 @@
 //! those of `dscheck_model` and `dscheck_history`.
 //!
 //! * Model checking: Python describes a model in `rules`, and starts a `search`, which calls back through
-//!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search.
+//!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search,
+//!   and `lemmas` serves `prove`.
 //! * A model's data and methods: `values`, `direct`, `compiler` and `node_base`. Unlike the other modules,
 //!   these hold logic of their own, because it works on Python objects.
 //! * Histories: `histories` reads them; `linearizability`, `isolation` and `sessions` check them.
@@ -19,6 +20,7 @@ mod histories;
 mod host;
 mod interrupts;
 mod isolation;
+mod lemmas;
 mod linearizability;
 mod liveness;
 mod monitors;
@@ -65,6 +67,7 @@ mod _engine {
         isolation::levels::{StrongLevelReport, WeakLevelReport, check_strong_level, check_weak_level},
         isolation::timestamps::replay_timestamps,
         isolation::transactions::{Facts, Registers, infer_from_appends},
+        lemmas::BitRows,
         linearizability::by_type::near_linear,
         linearizability::search::{LinearizationReport, Operations, Prefix, SequentialReport, StepCache},
         linearizability::values::{ValueNumbers, have_same_key},

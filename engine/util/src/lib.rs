@@ -4,7 +4,8 @@
 //!   `replicas` (copies that follow their original).
 //! * Hash tables that number their keys: `dense_ids`, and `interner` with its `buckets`.
 //! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
-//! * Other algorithms: `hashing`, `random`, `sorting`, `shards`, `minimization` (of a violating input).
+//! * Other algorithms: `hashing`, `random`, `sorting`, `shards`, `minimization` (of a violating input),
+//!   `hitting_sets`.
 //! * Resources: `budget` (time, memory and Ctrl-C), `work` (a limit that needs no clock), `memory` (what the
 //!   process uses), `large_pages`, `threads`.
 
@@ -16,6 +17,7 @@ pub mod csr;
 pub mod dense_ids;
 pub mod digraph;
 pub mod hashing;
+pub mod hitting_sets;
 pub mod interner;
 pub mod large_pages;
 pub mod memory;

@@ -27,14 +27,20 @@ from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration
+from dscheck.common.options import Option
 
 _outputs = Outputs(
     Output(shared_options.JSON, JSON),
     Output(shared_options.HTML, HTML),
+    Output(
+        Option("Output", "file", "Write the proof as SMT-LIB, for another solver.", flags=("--certificate",)),
+        "to_certificate",
+        lack="only a proof by inference has a certificate",
+    ),
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True, main_options=("--property", "--houdini", "--time"))
+@click.command(cls=ModelCommand, no_args_is_help=True, main_options=("--property", "--time"))
 @model_arguments("Checks")
 @model_request_options(ProofRequest)
 @_outputs
@@ -42,11 +48,10 @@ _outputs = Outputs(
 @progress_option
 @click.pass_context
 def prove(ctx: click.Context, /, progress: bool | None, verbose: bool, **options: Any) -> None:
-    """Prove the invariants of MODEL by induction, for the given parameters, without enumerating its states.
+    """Prove the invariants of MODEL by induction, for any number of nodes if possible.
 
-    The @always properties and @lemma methods must be preserved by every step from any state that satisfies
-    them, reachable or not. Otherwise a counterexample to induction is printed: either the model has a bug, or
-    the proof needs another lemma.
+    It infers the lemmas that the @always properties need, and prints them. If that fails, it tries the given
+    parameters, and then a search. The first line says which of these it has reached.
     """
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])

@@ -45,6 +45,8 @@ class Output(NamedTuple):
 
     is_file_optional: bool = False
     """Whether the option alone stands for standard output."""
+    lack: str = "there is no trace to render"
+    """Why the writer may return None."""
 
     @property
     def name(self) -> str:
@@ -132,7 +134,7 @@ class Outputs:
             if output.name in files:
                 text = output.render(outcome)
                 if text is None:
-                    message = f"{files[output.name]} was not written: there is no trace to render"
+                    message = f"{files[output.name]} was not written: {output.lack}"
                     show([Line("plain", message)], err=True)
                 else:
                     write_text(files[output.name], text)

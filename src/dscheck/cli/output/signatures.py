@@ -96,7 +96,7 @@ _REPORTS: Final = {
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
     },
     "mutate": {"json": _json(MUTATION), "html": _page(b".survived {")},
-    "prove": {"json": _json(PROOF), "html": _TRACES["html"]},
+    "prove": {"json": _json(PROOF), "html": _TRACES["html"], "certificate": rb"; A proof by dscheck\. "},
     "record": {"json": _json(SIMULATION) + b"|" + _json(VERIFICATION), "junit": _JUNIT},
     "replay": {**_TRACES, "html": _TRACES["html"] + b"|" + _SIMULATION_PAGE},
     "simulate": {"json": _json(SIMULATION), "html": _SIMULATION_PAGE, "junit": _JUNIT},

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
+
+RAISES: Final = "it raises an exception"
+ASSERTION_FAILS: Final = "an assertion fails"
+"""The arguments of `Unsupported` for the statements that always end a run."""
 
 
 @dataclass(slots=True)

@@ -23,7 +23,15 @@ from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.processes.generators import Unstarted, find_reference
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.type_calls import restore_builtin
-from dscheck.checker.rules.compiler.code import Function, Locations, Node, call, constant
+from dscheck.checker.rules.compiler.code import (
+    ASSERTION_FAILS,
+    RAISES,
+    Function,
+    Locations,
+    Node,
+    call,
+    constant,
+)
 from dscheck.checker.rules.compiler.functions import format_field, is_at
 from dscheck.checker.rules.compiler.handlers import Handler, add_final, add_handlers, list_classes
 from dscheck.checker.rules.compiler.patterns import Pattern
@@ -215,7 +223,7 @@ class _Lowering:
             case ast.Delete(targets=targets):
                 return Node("Block", [Node("Delete", [self._lower_target(target)]) for target in targets])
             case ast.Assert(test=test) if __debug__:
-                failed = Node("Unsupported", (), "an assertion fails", self._locate(node))
+                failed = Node("Unsupported", (), ASSERTION_FAILS, self._locate(node))
                 return Node("If", [self._lower(test), Node("Block"), failed])
             case ast.Try():
                 return self._lower_try(node)
@@ -231,7 +239,7 @@ class _Lowering:
             case ast.FunctionDef(name=name, decorator_list=[]):
                 return Node("Assign", [self._lower_closure(node), self._scope.write(name)])
             case ast.Raise():
-                raise NotCompiled("it raises an exception")
+                raise NotCompiled(RAISES)
         raise NotCompiled(f"this `{type(node).__name__.lower()}` statement is not compiled")
 
     def _lower_try(self, node: ast.Try) -> Node:

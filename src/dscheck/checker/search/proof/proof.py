@@ -5,7 +5,7 @@ The JSON still uses the names that fields had in earlier releases.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import Annotated, Any, Final
 
@@ -13,12 +13,15 @@ from dscheck._compat import aliases
 from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome
+from dscheck.checker.search.proof import inference_report
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
+from dscheck.checker.search.proof.parameterized.result import Inference
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.terminal import format_finding, format_raising_step, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
+from dscheck.common.notices import Notice
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, require_positive
 from dscheck.common.report.tree import Block, Fact, Figure, Paragraph, Preformatted
@@ -53,9 +56,24 @@ class ProofRequest:
         ),
     ] = DEFAULT_SEARCH_STATES
     strict: Annotated[bool, STRICT] = False
+    infer: Annotated[
+        bool,
+        Option(
+            "Proof",
+            "switch",
+            "Infer lemmas, try all sizes first, and accept a complete search.",
+            no_effect=({"k": True}, {"houdini": True}),
+            default_text="on",
+        ),
+    ] = True
 
     def __post_init__(self) -> None:
         require_positive(self, "k", "search", "time", "memory")
+
+    @property
+    def infers(self) -> bool:
+        """`k` and `houdini` ask for an induction with the user's lemmas alone."""
+        return self.infer and self.k == 1 and not self.houdini
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +133,7 @@ class Proof(ModelOutcome):
     `stop` is one of:
 
     * proved: the invariants are inductive;
-    * exhausted: they hold in all reachable states, and the inductive step was not finished;
+    * exhausted: they hold in all reachable states, and no induction has shown that;
     * violation: a reachable state violates an invariant;
     * gap: there is a `cti`;
     * domains: no counterexample was found, but some variable has too many values, or unboundedly many;
@@ -148,6 +166,22 @@ class Proof(ModelOutcome):
     covered: ProofStats
     solver_queries: int
     """The number of calls to Z3."""
+    inference: Inference | None = None
+    """The outcome of the search for lemmas; None if there was none."""
+
+    @property
+    def free_parameters(self) -> tuple[str, ...]:
+        """The parameters for all of whose values the invariants are proved."""
+        return tuple(self.inference.free) if self.inference is not None and self else ()
+
+    @property
+    def inferred_lemmas(self) -> tuple[str, ...]:
+        """The source of each lemma that the proof has found."""
+        return () if self.inference is None else self.inference.lemmas
+
+    def to_certificate(self) -> str | None:
+        """Return an SMT-LIB script whose every answer is `unsat`; None unless inference has found the proof."""
+        return self.inference.certificate if self.inference is not None and self.inference.is_proved else None
 
     @property
     def holds_by_search(self) -> bool:
@@ -163,7 +197,20 @@ class Proof(ModelOutcome):
         return super().evidence if self.cti is None else (self.cti.finding, self.cti.trace)
 
     def sentence(self) -> str:
-        return _format_headline(self)
+        warning = self._describe_other_violation()
+        return f"{_format_headline(self)}; warning: {warning}" if warning else _format_headline(self)
+
+    def _describe_other_violation(self) -> str:
+        violation = self.inference and self.inference.violation
+        return (
+            inference_report.format_other_violation(violation) if violation and self.finding is None else ""
+        )
+
+    def _list_doubts_and_warnings(self) -> Iterable[Notice]:
+        """The verdict is about the given parameters, so even `strict` ignores a violation with others."""
+        yield from super()._list_doubts_and_warnings()
+        if warning := self._describe_other_violation():
+            yield Notice("warning", warning)
 
     def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
         return _format_summary(self, verbose)
@@ -191,6 +238,8 @@ class Proof(ModelOutcome):
             yield from super()._build_details()
         else:
             yield Figure(self._draw_evidence, fallback=[Preformatted(list(_format_cti(self.cti)))])
+        if self.inference is not None and self.finding is None:
+            yield from inference_report.build_details(self.inference)
 
     def _draw_evidence(self) -> str:
         from dscheck.common.report.html import render_block  # slow to import, and seldom needed
@@ -211,6 +260,7 @@ class Proof(ModelOutcome):
             "gap": None if self.cti is None else self.cti.to_json(),
             **self._evidence_json(),
             "reach": None if self.base_case is None else asdict(self.base_case),
+            "inference": None if self.inference is None else inference_report.to_json(self.inference),
             "covered": asdict(self.covered),
             "cost": {
                 "seconds": round(self.seconds, 3),
@@ -226,14 +276,18 @@ def _format_headline(proof: Proof) -> str:
     verb = "holds" if len(proof.properties) == 1 else "hold"
     claim = f"{join_with_and(proof.properties)} {verb}"
     exceptions = format_exceptions(proof.failed_advisory)
+    if proof.inference is not None and proof.free_parameters:
+        scope = inference_report.format_scope(proof.inference)
+        return f"{proof.model} is proved for {scope}: {claim} in every state{exceptions}"
+    size = ", for these parameters" if proof.inference is not None and proof.inference.obstacle else ""
     if proof.verdict is Verdict.HOLDS and proof.stop == "proved":
         scope = " within its bound" if proof.is_bounded else ""
-        return f"{proof.model} is proved by induction: {claim} in every state{scope}{exceptions}"
+        return f"{proof.model} is proved by induction{size}: {claim} in every state{scope}{exceptions}"
     if proof.holds_by_search:
         assert proof.base_case is not None
         searched = f"{claim} in all its {plural(proof.base_case.states, 'state')}{exceptions}"
         if proof.verdict is Verdict.HOLDS:
-            return f"{proof.model} is proved by search: {searched}"
+            return f"{proof.model} is proved by search{size}: {searched}"
         reason = _format_stop(proof)
         if proof.cti is not None:
             reason = f"from an unreachable state, {_summarize_cti(proof.cti)}"
@@ -306,6 +360,8 @@ def _format_stop(proof: Proof) -> str:
 def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
     if proof.lemmas:
         yield "with", f"lemma{'s' if len(proof.lemmas) > 1 else ''} {', '.join(proof.lemmas)}"
+    if proof.inference is not None and proof.finding is None:
+        yield from inference_report.format_rows(proof.inference, proof.params)
     if proof.dropped:
         yield "dropped", f"{', '.join(proof.dropped)}: not inductive"
     if proof.cti is not None:
@@ -315,7 +371,7 @@ def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
     if proof.stop == "proved":
         method = "induction" if proof.request.k == 1 else f"{proof.request.k}-induction"
         yield "covered", f"the initial states, and by {method} every step"
-    if proof.stop == "exhausted":
+    if proof.stop == "exhausted" and proof.inference is None:
         yield "induction", "not finished: it must also cover the unreachable states, which are too many"
     covered = proof.covered
     if verbose and covered.footprints:
@@ -344,7 +400,10 @@ def _advise(proof: Proof) -> Iterator[str]:
     if proof.finding is not None or proof.stop in ("proved", "interrupted"):
         return
     if proof.stop == "exhausted":
-        if proof.request.time is None:
+        if proof.inference is not None:
+            if proof.inference.blocker is not None and proof.inference.violation is None:
+                yield "for a proof by induction, add a @lemma that is false in the state `before`"
+        elif proof.request.time is None:
             yield f"for a proof by induction, allow it more time, as with {format_option('time', '600')}"
         return
     if proof.holds_by_search:

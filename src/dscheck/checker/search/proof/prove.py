@@ -10,7 +10,9 @@ Either phase is repeated with fewer invariants if one fails that may be dropped:
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from functools import partial
+from math import isinf
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
@@ -19,7 +21,7 @@ from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.usage import describe_simplifications
-from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS, warn_of_order
+from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.audits.set_order import audit_set_order
 from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.rules.system import System
@@ -56,6 +58,7 @@ from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
+    from dscheck.checker.search.proof.parameterized.result import Inference
 
 
 _AUDIT_SAMPLE_SIZE: Final = 200
@@ -67,6 +70,14 @@ _QUERIES_PER_STATE: Final = 5
 A method that reads whole containers has one footprint for each combination of their values, reachable or not,
 and each costs a call. That can take minutes for a model with a few hundred states.
 """
+_INFERENCE_SECONDS: Final = 25
+_SIZED_INFERENCE_SECONDS: Final = 10
+"""These two limit work, and not time: as much as a typical machine does in so many seconds."""
+_LONG_SEARCH_SECONDS: Final = 20
+_LARGER_SIZES_SECONDS: Final = 8
+_MIN_SECONDS: Final = 1
+_MANY_NODES: Final = 12
+"""With more, even the base case is slow, so it waits for the proof, and then covers the initial states only."""
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
 """A keyword that is both one of these options and a parameter of the model is a TypeError.
@@ -88,15 +99,16 @@ def prove(
     memory: int | None = None,
     search: int = DEFAULT_SEARCH_STATES,
     strict: bool = False,
+    infer: bool = True,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
     **params: Any,
 ) -> Proof:
-    """Try to prove that the @always and @lemma invariants of a model are inductive.
+    """Prove the @always properties of a model, for all sizes if possible.
 
-    If the base case visits all reachable states, `holds_by_search` says so. For a model without lemmas and
-    with k = 1, that search then replaces an inductive step that is too expensive, and `stop` is "exhausted".
-    A counterexample to induction always leaves the verdict undecided.
+    It infers lemmas, and tries all values of the integer parameters, then the given values, then a search.
+    `free_parameters` lists those for which any value is covered. After a proof by a complete search, `stop`
+    is "exhausted".
 
     Ctrl-C stops the proof and returns an undecided result whose `stop` is "interrupted", unless
     `raise_on_interrupt` is set.
@@ -110,6 +122,8 @@ def prove(
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         search: the state limit of the base case. A CTI is a real violation if this search reaches it.
         strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
+        infer: if False, or with `k` or `houdini`, use only the model's lemmas and the given parameters. A
+            counterexample to induction then leaves the verdict undecided, even after a complete search.
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning. A reached limit still
             returns a result.
         progress: called periodically with the statistics so far.
@@ -154,12 +168,16 @@ class _Prover:
         """The advisory properties that were dropped, each with the reason."""
         self._surroundings = Surroundings(model)
         self._counters = InductionCounters()
+        self._inference_queries = 0
         self._discarded_calls = 0
         """The Python calls of the systems that `_prepare` has replaced."""
         self._audited = 0
         self._base: BoundedSearch | None = None
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
+        self._inference: Inference | None = None
+        self._long_search: BaseCaseStats | None = None
+        """The extent of a later search that has visited all states."""
         self._has_searched_all = False
         self._is_set_order_audited = False
         self._is_prepared = False
@@ -191,7 +209,12 @@ class _Prover:
     def _run_phases(self) -> Callable[[], Proof]:
         """Run the base case and the inductive step. Return a function that builds the outcome."""
         self._prepare()
-        report = self._check_base_case()
+        may_infer = self._request.infers and bool(self._properties)
+        is_large = len(self._model.layout.nodes) > _MANY_NODES
+        is_proved = may_infer and is_large and self._try_all_sizes()
+        report = self._check_base_case(1 if is_proved else self._request.search)
+        if is_proved and report.finding is None:
+            return partial(self._build_proof, "proved")
         # This tests the runs of the base case, and further down those of the inductive step too.
         mode = "strict" if self._request.strict else "sample"
         self._system.audit_precision(report.trace, report.states, self._budget, mode)
@@ -202,6 +225,8 @@ class _Prover:
         if self._has_searched_all and (violation := self._search_open_orders()):
             return violation
         has_exact_search = self._has_searched_all and not self._system.dict_order_audit.open_labels
+        if may_infer and self._properties and (outcome := self._infer()):
+            return outcome
         try:
             cti = self._check_inductive_step()
         except ProofAborted:  # the search may still serve as the proof
@@ -222,32 +247,82 @@ class _Prover:
             raise ProofAborted("time")
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
 
+    def _find_share(self, seconds: float, share: float) -> float:
+        """Return the time for a phase: a share of the limit, if there is one."""
+        return (
+            seconds if self._request.time is None or isinf(self._request.time) else self._request.time * share
+        )
+
+    def _infer_proof(self, seconds: float, *, is_sized: bool = False) -> Inference:
+        from dscheck.checker.search.proof.parameterized.strategy import infer_proof
+
+        inference = infer_proof(
+            self._model, self._properties, seconds, self._report_progress, is_sized=is_sized
+        )
+        self._inference_queries += inference.queries
+        return inference
+
+    def _try_all_sizes(self) -> bool:
+        self._inference = self._infer_proof(self._find_share(_INFERENCE_SECONDS, 0.25))
+        return self._inference.is_proved
+
+    def _infer(self) -> Callable[[], Proof] | None:
+        """Try all sizes, a longer search, and the given size. Return the outcome, if one of them decides."""
+        from dscheck.checker.search.proof.further_searches import search_larger_sizes
+
+        if self._inference is None and self._try_all_sizes():
+            return partial(self._build_proof, "proved")
+        inference = self._inference
+        assert inference is not None
+        if not self._has_searched_all and (violation := self._search_longer()):
+            return violation
+        if inference.violation is None:
+            hint = inference.blocker.parameters if inference.blocker else {}
+            seconds = self._find_share(_LARGER_SIZES_SECONDS, 0.05)
+            other = search_larger_sizes(self._model, self._properties, hint, seconds, self._request.memory)
+            self._inference = inference = replace(inference, violation=other)
+        if inference.has_untried_size and not self._has_searched_all:
+            sized = self._infer_proof(self._find_share(_SIZED_INFERENCE_SECONDS, 0.1), is_sized=True)
+            if sized.is_proved:
+                self._inference = replace(sized, obstacle=inference.obstacle, violation=inference.violation)
+                return partial(self._build_proof, "proved")
+        return None
+
+    def _search_longer(self) -> Callable[[], Proof] | None:
+        from dscheck.checker.search.proof import further_searches
+
+        result = further_searches.search_invariants(
+            self._model,
+            self._properties,
+            states=max(further_searches.LONG_SEARCH_STATES, self._request.search),
+            time=max(self._find_share(_LONG_SEARCH_SECONDS, 0.1), _MIN_SECONDS),
+            memory=self._request.memory,
+            strict=self._request.strict,
+        )
+        if result.finding is not None:
+            return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
+        is_complete = result.verdict is Verdict.HOLDS and not result.is_partial
+        if is_complete and result.depth and further_searches.is_conclusive(result, self._model):
+            self._has_searched_all, self._long_search = True, BaseCaseStats(result.states, result.depth, True)
+        return None
+
     def _search_open_orders(self) -> Callable[[], Proof] | None:
         """Look for a violation with the orders of keys that the audit has not tried."""
         audit, seconds = self._system.dict_order_audit, self._budget.seconds_left
         if not audit.open_labels or not self._properties or seconds == 0:
             return None
-        from dscheck.checker.search.explore import explore
         from dscheck.checker.search.ordered_search import MIN_STATES, is_message_label
+        from dscheck.checker.search.proof.further_searches import is_conclusive, search_invariants
 
         model, limit = self._model, None
         if not self._has_searched_all:  # `explore` decides the orders only after a complete search
             variables = frozenset(label for label in audit.open_labels if not is_message_label(label))
             model, limit = with_precision(model, Precision(variables)), MIN_STATES
-        result = explore(
-            model,
-            properties=self._properties,
-            deadlock=False,
-            states=limit,
-            auto_walks=False,
-            time=seconds,
-            memory=self._request.memory,
-            raise_on_interrupt=True,
-        )
+        limits = {"states": limit, "time": seconds, "memory": self._request.memory}
+        result = search_invariants(model, self._properties, auto_walks=False, **limits)
         if result.finding is not None:
             return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
-        inherent = {*describe_bounds(model), *describe_zero_budgets(model), SAMPLED_ORDERS}
-        if result.is_finished and inherent.issuperset(result.account.assumptions):
+        if is_conclusive(result, model):
             audit.close()
         return None
 
@@ -256,12 +331,12 @@ class _Prover:
         self._system.set_order_undecided = audit_set_order(self._system, report, None, budget, mode)
         self._is_set_order_audited = not budget.is_expired
 
-    def _check_base_case(self) -> Report:
+    def _check_base_case(self, states: int) -> Report:
         """Run the bounded search. Search again after dropping a violated lemma or advisory property."""
         request = self._request
         while True:
             # k-induction assumes k consecutive valid states, so the search covers at least k - 1 steps.
-            self._base = BoundedSearch(self._system, request.search, request.k - 1, self._budget)
+            self._base = BoundedSearch(self._system, states, request.k - 1, self._budget)
             self._base_stats = self._base.stats
             report = self._base.report
             if report.finding is None:
@@ -369,15 +444,26 @@ class _Prover:
         """`stop` is as in `Proof`. A limit becomes "exhausted" if the search is accepted as the proof."""
         if self._accepts_search and stop not in ("proved", "violation", "gap", "interrupted"):
             stop = "exhausted"
+        if (
+            self._request.infers
+            and self._has_searched_all
+            and stop not in ("proved", "violation", "interrupted")
+        ):
+            stop = "exhausted"
+            cti = cti if self._lemmas else None  # it shows what the user's lemmas lack
+        inferred = self._get_inferred()
         domains = self._domains if self._domains is not None else Domains(())
         account = self._build_account()
         verdict = _decide_verdict(stop, finding, account)
         selected = (*self._properties, *self._lemmas)
         has_searched_all = self._has_searched_all and finding is None
+        lemmas = (
+            self._lemmas if inferred is None else [one for one in self._lemmas if one in inferred.own_lemmas]
+        )
         is_proved = verdict is Verdict.HOLDS or has_searched_all
         mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
         of_order = list(warn_of_order(self._system.set_order_dependences)) if self._is_prepared else []
-        if verdict is Verdict.HOLDS and not self._is_set_order_audited:
+        if verdict is Verdict.HOLDS and not self._is_set_order_audited and inferred is None:
             of_order.append("the audit stopped early, before it had tested the order of sets")
         return Proof(
             verdict=verdict,
@@ -389,17 +475,18 @@ class _Prover:
             request=self._request,
             stop=stop,
             properties=tuple(self._properties),
-            lemmas=tuple(self._lemmas),
+            lemmas=tuple(lemmas),
             dropped=tuple(self._dropped_lemmas),
             failed_advisory=tuple(self._failed),
             unchecked_properties=tuple(_list_unchecked(self._model, self._properties)),
-            is_bounded=bool(self._model.declared("bound")),
+            is_bounded=bool(self._model.declared("bound")) and inferred is None,
             is_closed=self._is_closed,
             has_searched_all=has_searched_all,
             cti=cti,
             finding=finding,
             trace=trace,
-            base_case=self._base_stats,
+            base_case=self._long_search or self._base_stats,
+            inference=self._inference,
             covered=ProofStats(
                 footprints=self._footprints.count if self._is_prepared else 0,
                 rules=self._counters.rules,
@@ -408,10 +495,14 @@ class _Prover:
                 values=sum(len(values) for values in domains.values() if len(values) > 1),
             ),
             python_calls=self._discarded_calls + (self._system.python_calls if self._is_prepared else 0),
-            solver_queries=self._counters.queries,
+            solver_queries=self._counters.queries + self._inference_queries,
             audited=self._audited,
             seconds=self._budget.elapsed(),
         )
+
+    def _get_inferred(self) -> Inference | None:
+        """Return the inference, if it is the proof."""
+        return self._inference if self._inference is not None and self._inference.is_proved else None
 
     def _build_account(self) -> Account:
         """If the base case has no state within the model's @bound, the proof is vacuous: nothing counts as
@@ -428,14 +519,16 @@ class _Prover:
         for name, reason in self._failed.items():
             left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
         unaudited = tuple(find_unaudited(self._system)) if self._request.strict and self._is_prepared else ()
+        inferred = self._get_inferred()
+        checked = self._counters.checked if inferred is None else inferred.rules
         return Account(
-            exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
+            exercised=(Exercise("state", states), Exercise("rule", checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),
             untested=unaudited
             if self._properties
             else (Doubt("all its invariants are advisory, and failed"),),
             assumptions=(
-                *describe_bounds(self._model),
+                *(describe_bounds(self._model) if inferred is None else inferred.assumptions),
                 *describe_zero_budgets(self._model),
                 *describe_simplifications(self._model).assumptions,
                 *(one.text for one in review_service_uses(self._model) if not one.is_warning),

@@ -27,14 +27,14 @@ class ProofAborted(Exception):  # noqa: N818 - an outcome of the proof, not an e
     """The proof cannot continue. `args[0]` is the stop reason: time, memory, or Z3's own."""
 
 
-class _Context(z3.Context):  # type: ignore[misc]
+class Context(z3.Context):  # type: ignore[misc]
     owner = False
     """`__del__` reads this, even if a limit has interrupted `__init__`."""
 
 
 class Solver:
     def __init__(self, budget: Budget) -> None:
-        self.context: Any = _Context()
+        self.context: Any = Context()
         self._budget = budget
         self._scope_depth = self._definition_count = 0
         self._scoped_definitions: list[Any] = []

@@ -1,0 +1,54 @@
+//! The search for the atoms of a lemma.
+
+use dscheck_util::hitting_sets::{self, Limits};
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+
+/// Rows of bits, each of `width` bytes.
+#[pyclass(module = "dscheck._engine")]
+pub struct BitRows {
+    words: Vec<u64>,
+    width: usize,
+}
+
+fn to_words(bytes: &[u8]) -> Vec<u64> {
+    let to_word = |chunk: &[u8]| u64::from_le_bytes(chunk.try_into().expect("a chunk has eight bytes"));
+    bytes.chunks_exact(8).map(to_word).collect()
+}
+
+#[pymethods]
+impl BitRows {
+    #[new]
+    fn new(width: usize) -> PyResult<Self> {
+        if width == 0 || width % 8 != 0 {
+            return Err(PyValueError::new_err("the width of a row must be a positive multiple of 8"));
+        }
+        Ok(Self { words: Vec::new(), width })
+    }
+
+    fn extend(&mut self, rows: &[u8]) -> PyResult<()> {
+        if rows.len() % self.width != 0 {
+            return Err(PyValueError::new_err("the rows have another width"));
+        }
+        self.words.extend(to_words(rows));
+        Ok(())
+    }
+
+    #[pyo3(signature = (target, allowed, *, size, count, work))]
+    fn find_hitting_sets(
+        &self,
+        target: &[u8],
+        allowed: &[u8],
+        size: usize,
+        count: usize,
+        work: usize,
+    ) -> PyResult<(Option<Vec<Vec<usize>>>, usize)> {
+        if target.len() != self.width || allowed.len() != self.width {
+            return Err(PyValueError::new_err("the target or the mask has another width"));
+        }
+        let limits = Limits { size, count, work };
+        let found =
+            hitting_sets::find_hitting_sets(&self.words, &to_words(target), &to_words(allowed), limits);
+        Ok(((!found.is_impossible).then_some(found.sets), found.work))
+    }
+}

@@ -1,0 +1,92 @@
+"""The parts of a proof's report about free parameters, inferred lemmas, and what has blocked them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from dscheck.checker.search.proof.parameterized.result import Blocker, Inference, OtherViolation
+from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.report.tree import Block, Preformatted, Section
+from dscheck.common.text import Line
+
+
+def format_scope(inference: Inference) -> str:
+    """Return such as "any number of nodes, and any terms"."""
+    counted = [name for name in inference.sizes if name.endswith("s")]
+    others = [name for name in inference.free if name not in counted]
+    scopes = [f"any number of {join_with_and(counted)}"] if counted else []
+    if others:
+        scopes.append(f"any value of {join_with_and(others)}")
+    return ", and ".join(scopes)
+
+
+def _format_parameters(parameters: Mapping[str, Any]) -> str:
+    return join_with_and(f"{name} {value}" for name, value in parameters.items())
+
+
+def format_other_violation(violation: OtherViolation) -> str:
+    outcome = "raises an exception" if violation.has_raised else "is violated"
+    return f"with {_format_parameters(violation.parameters)}, {violation.name} {outcome}"
+
+
+def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    if inference.is_proved and inference.free:
+        ranges = (
+            f"{name} from {least}" + ("" if most is None else f" to {most}")
+            for name, (least, most) in inference.free.items()
+        )
+        yield "free", ", ".join(ranges)
+        if fixed := [f"{name} {value}" for name, value in params.items() if name not in inference.free]:
+            yield "fixed", ", ".join(fixed)
+    if inference.obstacle:
+        yield "not free" if inference.is_proved and inference.free else "any size", inference.obstacle
+    if inference.is_proved:
+        yield (
+            "inferred",
+            f"{plural(len(inference.lemmas), 'lemma')}, below" if inference.lemmas else "no lemma",
+        )
+
+
+def build_details(inference: Inference) -> Iterator[Block]:
+    if inference.lemmas:
+        source = "\n\n".join(inference.lemmas).splitlines()
+        lines = [Line("plain", f"    {line}".rstrip()) for line in source]
+        if any(line.startswith("#") for line in source):
+            note = "    # A method cannot read the locals of a process, so lemmas about them are comments."
+            lines = [Line("note", note), *lines]
+        yield Preformatted(lines)
+    if inference.blocker is not None:
+        yield Section("counterexample to induction", [Preformatted(list(_format_blocker(inference.blocker)))])
+
+
+def _format_blocker(blocker: Blocker) -> Iterator[Line]:
+    size = f", with {_format_parameters(blocker.parameters)}" if blocker.parameters else ""
+    if blocker.state:
+        yield Line("step", f"     before{size}")
+    yield from (Line("plain", f"       {line}") for line in blocker.state)
+    outcome = f"violates {blocker.name}" if blocker.name else "may raise an exception"
+    yield Line("step", f"  1  {blocker.step} {outcome}{'' if blocker.state else size}")
+
+
+def to_json(inference: Inference) -> dict[str, Any]:
+    blocker, violation = inference.blocker, inference.violation
+    return {
+        "is_proved": inference.is_proved,
+        "free": {name: {"least": least, "most": most} for name, (least, most) in inference.free.items()},
+        "lemmas": list(inference.lemmas),
+        "obstacle": inference.obstacle,
+        "blocker": blocker
+        and {
+            "property": blocker.name,
+            "step": blocker.step,
+            "params": dict(blocker.parameters),
+            "state": list(blocker.state),
+        },
+        "violation": violation
+        and {
+            "name": violation.name,
+            "has_raised": violation.has_raised,
+            "params": dict(violation.parameters),
+        },
+    }

@@ -1,0 +1,57 @@
+"""The check on which a proof rests: each step keeps each invariant, with no limit on nodes or messages.
+
+Each *obligation* is an SMT-LIB script that must be unsatisfiable. Together they are the certificate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.search.proof.parameterized.logic.smtlib import Script
+from dscheck.checker.search.proof.parameterized.logic.solver import TextSolver
+from dscheck.checker.search.proof.parameterized.logic.sums import add_sum_axioms
+from dscheck.checker.search.proof.parameterized.logic.terms import Op, Term, list_subterms
+
+if TYPE_CHECKING:
+    from dscheck.checker.search.proof.parameterized.inference.lemmas import Invariant
+    from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
+
+_SECONDS_PER_QUERY: Final = (0.1, 1.5)
+
+
+def write_obligation(terms: Sequence[Term], *, is_dense: bool) -> str:
+    script = Script(is_dense=is_dense)
+    assertions = [f"(assert {script.write_closed(term)})" for term in terms]
+    add_sum_axioms(script)
+    return "\n".join([*script.lines, *assertions])
+
+
+def discharge(
+    system: TransitionSystem,
+    solver: TextSolver,
+    failure: Term,
+    likely: Sequence[Invariant],
+    others: Sequence[Invariant],
+) -> str | None:
+    """Return an unsatisfiable script with the failure and some invariants; None if Z3 finds none.
+
+    The `likely` invariants have excluded the failure in small instances.
+    """
+    options = [[*likely], [*likely, *others]] if others else [[*likely]]
+    scripts = []
+    for assumed in options:
+        terms = [system.assumption, *(one.term for one in assumed), failure]
+        has_positions = any(term.op in (Op.INDEX, Op.AT) for term in list_subterms(terms))
+        scripts += [
+            write_obligation(terms, is_dense=is_dense) for is_dense in (False, True)[: 1 + has_positions]
+        ]
+    for seed, seconds in enumerate(_SECONDS_PER_QUERY):
+        for script in list(scripts):
+            solver.send(["(reset)", f"(set-option :smt.random_seed {seed})", script])
+            is_satisfiable = solver.check(seconds)
+            if is_satisfiable is False:
+                return script
+            if is_satisfiable:
+                scripts.remove(script)
+    return None

@@ -1,0 +1,408 @@
+"""The methods of sets, dicts and lists."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from itertools import combinations
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.checker.search.proof.parameterized.logic.terms import (
+    FALSE,
+    ONE,
+    TRUE,
+    both,
+    constant,
+    either,
+    exists,
+    index,
+    neg,
+    substitute,
+)
+from dscheck.checker.search.proof.parameterized.translation.counting import add_up
+from dscheck.checker.search.proof.parameterized.translation.execution import (
+    ORDER_MATTERS,
+    Cell,
+    Mode,
+    Scope,
+    View,
+)
+from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
+from dscheck.checker.search.proof.parameterized.translation.values import (
+    NOTHING,
+    SEQUENCES,
+    SETS,
+    Collection,
+    Part,
+    Reference,
+    Value,
+    choice,
+    contains,
+    equal,
+    find_free,
+    find_whole_sort,
+    is_subset,
+    list_key_variables,
+    list_keys,
+    look_up,
+    make_listed,
+    make_tuple,
+    map_items,
+    merge,
+    require_hashable,
+    select,
+    some,
+    strip_counter,
+)
+from dscheck.checker.search.proof.parameterized.translation.world import StateVariable
+
+if TYPE_CHECKING:
+    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
+
+
+def find_table_keys(value: Value) -> Collection | None:
+    if type(value) is Reference and type(root := value.root) is StateVariable:
+        return root.keys if len(value.selector) == (root.nodes is not None) else None
+    return None
+
+
+def _list_members(run: Interpreter, iterable: Value) -> Collection:
+    members = Collection(set, run.iterate(iterable, as_set=True).parts)
+    require_hashable(make_tuple(*(part.value for part in members.parts)))
+    return members
+
+
+# -- creation
+
+
+def make_set(run: Interpreter, cls: type, iterable: Value) -> Value:
+    return run.create(Collection(cls, _list_members(run, iterable).parts))
+
+
+def make_sequence(run: Interpreter, cls: type, items: Collection) -> Value:
+    if cls is tuple:
+        return make_tuple(*items.list_items()) if items.is_definite else items.with_parts(items.parts, tuple)
+    return run.create(_hold(run, items.with_parts(items.parts, list)))
+
+
+def _hold(run: Interpreter, content: Collection) -> Collection:
+    """Return the content of a new container, whose items stay those of another."""
+    return map_items(content, lambda item: run.take(item, None, len(run.binders)), content.cls)
+
+
+def concatenate(sequences: Sequence[Collection]) -> Collection:
+    return Collection(
+        list,
+        [part for one in sequences for part in one.renamed()],
+        is_ordered=all(one.is_ordered or one.is_definite for one in sequences),
+        may_repeat=any(one.may_repeat for one in sequences),
+    )
+
+
+def build_dict(entries: Collection) -> Collection:
+    """Return the dict with some pairs of a key and a value."""
+    parts = list(entries.renamed())
+    for first, second in () if entries.is_ordered else combinations(parts, 2):
+        is_same_key = equal(first.value.values[0], second.value.values[0])
+        if both(first.condition, second.condition, is_same_key) is not FALSE:
+            raise Unsupported(ORDER_MATTERS)
+    result = Collection(dict, ())
+    for part in parts:
+        result = _put_entry(result, Scope(part.variables, part.condition), *part.value.values)
+    return result
+
+
+def _put_entry(old: Collection, scope: Scope, key: Value, value: Value) -> Collection:
+    require_hashable(key)
+    key, value = scope.put(key), scope.put(value)
+    kept = tuple(one for one in scope.variables if one in list_key_variables(key))
+    others = [one for one in scope.variables if one not in kept]
+    if not (find_free(key) | find_free(value)).isdisjoint(others):
+        raise Unsupported(ORDER_MATTERS)
+    remaining = select(old, lambda entry: neg(scope.close(equal(entry.values[0], key))))
+    added = Part(kept, exists(others, scope.condition), make_tuple(key, value))
+    return Collection(dict, [*remaining.parts, added])
+
+
+def combine(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+    """Return the result of an operator on two containers."""
+    if any(type(one) is View and one.depth is not None for one in (left, right)):
+        raise Unsupported("this operation on a generator")
+    one, other = run.open(left), run.open(right)
+    if one.cls in SETS and other.cls in SETS and op in _SET_OPERATIONS:
+        if type(left) is View and left.is_network:
+            raise Unsupported("this operation on the messages in flight; write set(...) around them")
+        return run.create(Collection(one.cls, _SET_OPERATIONS[op](one, other)))
+    if View not in (type(left), type(right)) and one.cls is other.cls:
+        if one.cls in (list, tuple) and op == "Add":
+            return make_sequence(run, one.cls, concatenate([one, other]))
+        if one.cls is dict and op == "BitOr":
+            return run.create(_hold(run, update_dict(one, other)))
+    raise Unsupported("this operation on containers")
+
+
+def update_dict(old: Collection, new: Collection) -> Collection:
+    return Collection(dict, select(old, lambda entry: neg(contains(new, entry.values[0]))).parts + new.parts)
+
+
+def _subtract(left: Collection, right: Collection) -> list[Part]:
+    return select(left, lambda one: neg(contains(right, one))).parts
+
+
+_SET_OPERATIONS: Final[dict[str, Callable[[Collection, Collection], list[Part]]]] = {
+    "BitOr": lambda left, right: left.parts + right.parts,
+    "BitAnd": lambda left, right: select(left, lambda one: contains(right, one)).parts,
+    "Sub": _subtract,
+    "BitXor": lambda left, right: _subtract(left, right) + _subtract(right, left),
+}
+
+
+# -- changes
+
+
+def check_members(run: Interpreter, root: object, members: Collection) -> None:
+    """A set variable raises for a member that its annotation does not allow."""
+    if type(root) is StateVariable and (universe := root.universe) is not None:
+        run.fail(neg(is_subset(members, universe)))
+
+
+def _extend(run: Interpreter, target: Reference, items: Collection, *member: Value) -> None:
+    def add_parts(old: Collection, scope: Scope) -> Collection:
+        added = [
+            Part(
+                (*scope.variables, *part.variables),
+                both(scope.condition, substitute(part.condition, scope.solved)),
+                scope.put(part.value),
+            )
+            for part in items.renamed()
+        ]
+        if old.cls is set:
+            return Collection(set, [*old.parts, *map(_drop_unused_variables, added)])
+        is_ordered = (items.is_ordered or items.is_definite) and not run.unordered_loops
+        may_repeat = items.may_repeat or run.repeating_loops > 0
+        return concatenate([old, Collection(list, added, is_ordered=is_ordered, may_repeat=may_repeat)])
+
+    check_members(run, target.root, items)
+    run.change(target, Mode.ADD, add_parts, *member)
+
+
+def _drop_unused_variables(part: Part) -> Part:
+    used = find_free(part.value)
+    unused = [one for one in part.variables if one not in used]
+    return Part(
+        tuple(one for one in part.variables if one in used), exists(unused, part.condition), part.value
+    )
+
+
+def _remove(run: Interpreter, target: Reference, test: Callable[[Value, Scope], Any], *member: Value) -> None:
+    if find_table_keys(target) is not None:
+        raise Unsupported("the removal of a key from a table")
+
+    def remove_items(old: Collection, scope: Scope) -> Collection:
+        def is_kept(item: Value) -> Any:
+            return neg(scope.close(test(item.values[0] if old.cls is dict else item, scope)))
+
+        return select(old, is_kept)
+
+    run.change(target, Mode.REMOVE, remove_items, *member)
+
+
+def set_item(run: Interpreter, target: Value, key: Value, value: Value) -> None:
+    if type(target) is not Reference or target.cls is not dict:
+        raise Unsupported("an assignment to an item of a list, or of a container that cannot change")
+    require_hashable(key := strip_counter(key))
+    root = target.root
+    if (keys := find_table_keys(target)) is not None:
+        assert type(root) is StateVariable
+        run.fail(neg(contains(keys, key)))
+        run.peek(target)  # the reference must still be valid
+        run.assign_variable(root, (*target.selector, key), value)
+        return
+    held = run.take(value, root, root.depth if type(root) is Cell else -1)
+    run.change(target, Mode.ASSIGN, lambda old, scope: _put_entry(old, scope, key, held), key, value=held)
+
+
+def _add(run: Interpreter, target: Reference, member: Value) -> None:
+    require_hashable(member)
+    _extend(run, target, make_listed(set, [run.prune(member)]), member)
+
+
+def _discard(run: Interpreter, target: Reference, member: Value) -> None:
+    require_hashable(member)
+    _remove(run, target, lambda item, scope: equal(item, scope.put(member)), member)
+
+
+def _remove_member(run: Interpreter, target: Reference, member: Value) -> None:
+    require_hashable(member)
+    run.fail(neg(contains(run.open(target, member), member)))
+    _discard(run, target, member)
+
+
+def _pop_member(run: Interpreter, target: Reference) -> Value:
+    members = run.iterate(target)
+    run.fail(neg(some(members)))
+    member = run.find_first(members)
+    _discard(run, target, member)
+    return member
+
+
+def _clear(run: Interpreter, target: Reference) -> None:
+    if target.cls is list:
+        raise Unsupported("the method `clear` of a list")
+    _remove(run, target, lambda *_: TRUE)
+
+
+def _update_set(run: Interpreter, target: Reference, iterable: Value) -> None:
+    _extend(run, target, _list_members(run, iterable))
+
+
+def _subtract_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
+    members = _list_members(run, iterable)
+    _remove(run, target, lambda item, scope: contains(scope.put(members), item))
+
+
+def _intersect_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
+    members = _list_members(run, iterable)
+    _remove(run, target, lambda item, scope: neg(contains(scope.put(members), item)))
+
+
+def _extend_list(run: Interpreter, target: Reference, iterable: Value) -> None:
+    if type(cell := target.root) is not Cell:
+        raise Unsupported("a list in the state")
+    _extend(run, target, map_items(run.iterate(iterable), lambda item: run.take(item, cell, cell.depth)))
+
+
+def _append(run: Interpreter, target: Reference, item: Value) -> None:
+    _extend_list(run, target, make_tuple(item))
+
+
+def _update_dict(run: Interpreter, target: Reference, other: Value) -> None:
+    if getattr(other, "cls", None) is not dict:
+        raise Unsupported("`update` with something other than a dict")
+    for part in run.open(other).renamed():
+        with run.under(part.condition, part.variables):
+            set_item(run, target, *part.value.values)
+
+
+def _pop_key(run: Interpreter, target: Reference, key: Value, default: Value = NOTHING) -> Value:
+    require_hashable(key := strip_counter(key))
+    is_present, value = look_up(run.open(target, key), key)
+    if default is NOTHING:
+        run.fail(neg(is_present))
+    _discard(run, target, key)
+    return choice(is_present, value, default)
+
+
+def _set_default(run: Interpreter, target: Reference, key: Value, default: Value = None) -> Value:
+    require_hashable(key := strip_counter(key))
+    with run.under(neg(contains(run.open(target, key), key))):
+        if run.path is not FALSE:
+            set_item(run, target, key, default)
+    return look_up(run.open(target, key), key)[1]
+
+
+# -- queries
+
+
+def _get(run: Interpreter, holder: Value, key: Value, default: Value = None) -> Value:
+    require_hashable(key := strip_counter(key))
+    is_present, value = look_up(run.open(holder, key), key)
+    if find_table_keys(holder) is not None:
+        run.fail(neg(is_present))
+    return choice(is_present, value, default)
+
+
+def _view_keys(run: Interpreter, holder: Value) -> View:
+    start = len(run.log)
+    return run.make_view(Collection(set, list_keys(run.open(holder)).parts), start, is_iterator=False)
+
+
+def _view_values(run: Interpreter, holder: Value) -> View:
+    start = len(run.log)
+    return run.make_view(map_items(run.open(holder), lambda entry: entry.values[1]), start, is_iterator=False)
+
+
+def _view_items(run: Interpreter, holder: Value) -> View:
+    start = len(run.log)
+    return run.make_view(Collection(list, run.open(holder).parts), start, is_iterator=False)
+
+
+def copy_container(run: Interpreter, holder: Value) -> Value:
+    return run.create(_hold(run, run.open(holder)))
+
+
+def _make_set_method(op: str) -> Callable[..., Value]:
+    def method(run: Interpreter, holder: Value, *others: Value) -> Value:
+        result = run.open(holder)
+        for other in others:
+            result = Collection(result.cls, _SET_OPERATIONS[op](result, _list_members(run, other)))
+        return run.create(result)
+
+    return method
+
+
+def _find_index(run: Interpreter, holder: Value, item: Value) -> Value:
+    items, item = run.resolve(run.iterate(holder)), run.resolve(item)
+    run.fail(neg(contains(items, item)))
+    if (sort := find_whole_sort(items)) is not None:
+        return run.split(item, lambda one: index(one) if getattr(one, "sort", None) is sort else NOTHING)
+    options, is_earlier = [], FALSE
+    for position, one in enumerate(items.list_items()):
+        options.append((both(neg(is_earlier), equal(one, item)), constant(position)))
+        is_earlier = either(is_earlier, equal(one, item))
+    return merge(options)
+
+
+def _count(run: Interpreter, holder: Value, item: Value) -> Value:
+    item = run.resolve(item)
+    return add_up(select(run.resolve(run.iterate(holder)), lambda one: equal(one, item)), lambda _: ONE)
+
+
+_CHANGES: Final[dict[type, dict[str, Callable[..., Value]]]] = {
+    set: {
+        "add": _add,
+        "discard": _discard,
+        "remove": _remove_member,
+        "pop": _pop_member,
+        "clear": _clear,
+        "update": _update_set,
+        "difference_update": _subtract_in_place,
+        "intersection_update": _intersect_in_place,
+    },
+    dict: {"pop": _pop_key, "setdefault": _set_default, "update": _update_dict, "clear": _clear},
+    list: {"append": _append, "extend": _extend_list},
+}
+_OF_SETS: Final[dict[str, Callable[..., Value]]] = {
+    "copy": copy_container,
+    "union": _make_set_method("BitOr"),
+    "intersection": _make_set_method("BitAnd"),
+    "difference": _make_set_method("Sub"),
+    "issubset": lambda run, holder, other: is_subset(run.open(holder), _list_members(run, other)),
+    "issuperset": lambda run, holder, other: is_subset(_list_members(run, other), run.open(holder)),
+    "isdisjoint": lambda run, holder, other: neg(
+        some(Collection(set, _SET_OPERATIONS["BitAnd"](run.open(holder), _list_members(run, other))))
+    ),
+}
+_QUERIES: Final[dict[type, dict[str, Callable[..., Value]]]] = {
+    **dict.fromkeys(SETS, _OF_SETS),
+    **{cls: {"index": _find_index, "count": _count} for cls in SEQUENCES},
+    dict: {
+        "get": _get,
+        "keys": _view_keys,
+        "values": _view_values,
+        "items": _view_items,
+        "copy": copy_container,
+    },
+}
+
+
+def call_method(
+    run: Interpreter, holder: Value, name: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
+) -> Value:
+    """`holder` is a reference, a collection or a tuple."""
+    cls = tuple if issubclass(holder.cls, tuple) else holder.cls
+    method = _QUERIES[cls].get(name) or _CHANGES.get(cls, {}).get(name)
+    if method is None or keywords:
+        raise Unsupported(f"the method `{name}` of a {cls.__name__}")
+    if name not in _QUERIES[cls] and type(holder) is not Reference:
+        raise Unsupported(f"a change of a {cls.__name__} that is a constant, or part of a message")
+    return run.apply(method, name, [holder, *arguments], {})
