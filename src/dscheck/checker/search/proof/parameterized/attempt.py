@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import cycle
 from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -33,14 +34,24 @@ if TYPE_CHECKING:
 
 
 class _Growth(NamedTuple):
-    nodes: int
-    others: int
+    """What an instance adds to the default values of the free parameters."""
+
+    nodes: tuple[int, ...]
+    others: tuple[int, ...]
+    """These two repeat, for any number of parameters."""
+    states: int
 
 
-_INSTANCES: Final = (_Growth(0, 0), _Growth(1, 1), _Growth(0, 2), _Growth(2, 0))
-"""What the samples add to the free parameters. The first is searched, and the others get walks."""
+_INSTANCES: Final = (
+    _Growth((0,), (0,), 1_000),
+    _Growth((1,), (1, 0), 800),
+    _Growth((0, 1), (2, 3, 1), 800),
+    _Growth((2, 0), (0, 2, 1), 600),
+    _Growth((1, 0), (-9, 0), 150),
+    _Growth((0,), (1, -9, -9), 150),
+)
+"""The first is searched, and the others get walks. A lemma that compares two parameters must fail in some."""
 _SEARCHED_STATES: Final = 60_000
-_SAMPLED_STATES: Final = 1_000
 _COMPARED_STATES: Final = 3
 _TIER_SHARES: Final = (0.4, 0.65, 1.0)
 """The share of the remaining work that each tier may take."""
@@ -93,33 +104,33 @@ class Attempt:
 
     # -- samples
 
-    def _list_parameters(self) -> Iterator[Mapping[str, int]]:
-        declared, given = self._model.parameters(), self._model.params
-        for growth in _INSTANCES:
-            values = {}
-            for name in self.system.free:
-                value = min(given[name], declared[name].default)
-                value += growth.nodes if name in self.sizes else growth.others
-                value = max(value, 2) if any(growth) else value
-                values[name] = value if declared[name].most is None else min(value, declared[name].most)
-            yield values
+    def _grow(self, growth: _Growth) -> dict[str, int]:
+        declared, values = self._model.parameters(), {}
+        amounts = {True: cycle(growth.nodes), False: cycle(growth.others)}
+        for name, (least, most) in self.system.ranges.items():
+            amount = next(amounts[name in self.sizes])
+            value = max(least, min(self._model.params[name], declared[name].default) + amount)
+            value = max(value, 2) if amount >= 0 and growth is not _INSTANCES[0] else value
+            values[name] = value if most is None else min(value, most)
+        return values
 
     def _list_samples(self) -> Iterator[Tables]:
-        is_first = True
-        for values in self._list_parameters():
-            if is_covered(self.system, values):
+        instances = [
+            (values, one) for one in _INSTANCES if is_covered(self.system, values := self._grow(one))
+        ]
+        given = {name: self._model.params[name] for name in self.system.free}
+        seen = []
+        for seed, (values, growth) in enumerate(instances or [(given, _INSTANCES[0])]):
+            if values not in seen[1:]:
                 model = type(self._model)(**{**self._model.params, **values})
-                yield run_precisely(partial(self._sample, is_searched=is_first, seed=self._work.spent), model)
-                is_first = False
-        if is_first:
-            yield run_precisely(partial(self._sample, is_searched=True, seed=0), self._model)
+                yield run_precisely(partial(self._sample, count=growth.states, seed=seed), model)
+                seen.append(values)
 
-    def _sample(self, model: Model, *, is_searched: bool, seed: float) -> Tables:
+    def _sample(self, model: Model, count: int, seed: int) -> Tables:
         sampler = Sampler(self.system, model, self._properties, seed)
-        if is_searched:
-            states = sampler.search(_SEARCHED_STATES, SECOND, _SAMPLED_STATES)
-        else:
-            states = sampler.walk(_SAMPLED_STATES)
+        states = sampler.walk(count) if seed else []
+        if seed < 2:
+            states += sampler.search(_SEARCHED_STATES, SECOND / 2, count)
         tables, states = sampler.tabulate(states)
         for goal in self._goals:
             if not (holds := tables.evaluate_fully(goal.term, ())).all():

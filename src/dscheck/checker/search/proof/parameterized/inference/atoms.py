@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import combinations, islice, product
 from typing import Final, NamedTuple
 
@@ -14,10 +15,12 @@ from dscheck.checker.search.proof.parameterized.inference.objects import (
 )
 from dscheck.checker.search.proof.parameterized.inference.units import Template, Units, list_leaves, name_leaf
 from dscheck.checker.search.proof.parameterized.logic.terms import (
+    ARITHMETIC,
     BOOL,
     INT,
     TRUE,
     Op,
+    Sort,
     Term,
     add,
     bind,
@@ -114,17 +117,22 @@ def _is_frame(value: Value) -> bool:
 
 class Grammar:
     def __init__(self, system: TransitionSystem, properties: Iterable[Term]) -> None:
-        self._system = system
+        self.system = system
         self.objects = Objects(system)
         self.kinds = self.objects.kinds
         self.variables = [[variable(kind.variable.sort) for kind in self.kinds] for _ in range(MAX_OBJECTS)]
         """For each position in a signature, and each kind."""
         terms = list_subterms([*system.terms, *properties])
         self._units = Units(system, terms)
+        for position in range(MAX_OBJECTS):
+            for kind, axis in zip(self.kinds, self.variables[position], strict=True):
+                self._units.add_variable(axis, substitute(kind.exists, {kind.variable: axis}))
         self._quorums = {term.args[0].sort for term in terms if term.op is Op.MAJORITY}
         self._counted = {term.args[0].sort for term in terms if term.op is Op.SUM}
         comparisons = (term.args for term in terms if term.op is Op.LT)
         self._ordered = {left.args[0].sort for left, right in comparisons if left.op is right.op is Op.INDEX}
+        self._indexed = set(_list_indexed(terms))
+        """The sorts of the nodes whose positions are used as numbers."""
         self._blocks: dict[tuple[Signature, int], list[Atom]] = {}
 
     def list_axes(self, signature: Signature) -> list[Term]:
@@ -139,7 +147,8 @@ class Grammar:
         """Return the atoms that mention every object of a signature, the lightest first."""
         if (signature, tier) not in self._blocks:
             atoms: dict[Term, Atom] = {}
-            for test in sorted(self._list_tests(signature, tier), key=_weigh):
+            tests = [one for test in self._list_tests(signature, tier) for one in _with_opposite(test)]
+            for test in sorted(tests, key=_weigh):
                 term = both(test.term, *(one.condition for one in test.used))
                 is_new = term.op is not Op.CONSTANT and term not in atoms and neg(term) not in atoms
                 if is_new and (tier or _weigh(test) < HEAVY):
@@ -150,7 +159,7 @@ class Grammar:
                     atoms[term] = Atom(
                         test.text, test.negation, guards, term, _weigh(test), word, test.is_bool
                     )
-            self._system.program.work.spend(_WORK_PER_ATOM * len(atoms))
+            self.system.program.work.spend(_WORK_PER_ATOM * len(atoms))
             self._blocks[signature, tier] = list(atoms.values())[:_MAX_ATOMS]
         return self._blocks[signature, tier]
 
@@ -170,6 +179,7 @@ class Grammar:
         tables = [one for one in found if type(one.value) is Collection and one.value.cls is dict]
         found += [entry for table in tables for entry in objects.list_entries(table, keys)]
         found += [size for one in found for size in self._list_sizes(one)]
+        found += [position for one in found for position in self._list_positions(one)]
         usable = {(one.text, one.guards): one for one in found if tier or one.weight < HEAVY}
         return list(usable.values()), keys
 
@@ -187,6 +197,11 @@ class Grammar:
                     one.guards,
                     one.condition,
                 )
+
+    def _list_positions(self, one: Expression) -> Iterator[Expression]:
+        if is_node(one.value) and one.value.sort in self._indexed and one.weight < _DIRECT:
+            text = f"{self.objects.name_list(one.value.sort)}.index({one.text})"
+            yield replace(one, text=text, value=index(one.value), word="position", weight=one.weight + 0.1)
 
     def _list_tests(self, signature: Signature, tier: int) -> Iterator[_Test]:
         expressions, direct = self._list_expressions(signature, tier)
@@ -236,7 +251,7 @@ class Grammar:
             yield _test_truth(one.text, some(value), [one], HEAVY, is_bool=False)
             for part in value.parts if value.cls in SETS else ():
                 if is_node(part.value) and part.value.sort in self._quorums and len(value.parts) == 1:
-                    node, cls = variable(part.value.sort), self._system.world.find_group(part.value.sort).cls
+                    node, cls = variable(part.value.sort), self.system.world.find_group(part.value.sort).cls
                     text = f"self.is_majority({one.text}, {self.objects.show(cls)})"
                     yield _test_truth(text, bind(Op.MAJORITY, node, contains(value, node)), [one])
 
@@ -255,7 +270,7 @@ class Grammar:
         return any(
             one is not None
             and kind_of(one) == kind_of(other)
-            and not (type(one) is Term and one.sort.size == 1)
+            and not (type(left) is Term and type(right) is Term and left.sort.size == 1)
             and (not _is_int(one) or self._units.are_comparable(one, other))
             for (_, one), (_, other) in product(cases(left), cases(right))
         )
@@ -284,7 +299,11 @@ class Grammar:
     def _list_possible_members(
         self, holder: Expression, expressions: list[Expression], direct: list[Expression]
     ) -> Iterator[Expression]:
-        patterns = [part.value for part in list_keys(holder.value).parts]
+        parts = list(list_keys(holder.value).renamed())
+        for part in parts:
+            for one in part.variables:
+                self._units.add_variable(one, part.condition)
+        patterns = [part.value for part in parts]
         for one in expressions:
             is_hashable = not any(type(part) is Collection for part in walk(one.value))
             if is_hashable and any(self._are_comparable(pattern, one.value) for pattern in patterns):
@@ -295,7 +314,7 @@ class Grammar:
 
     def _list_operands(self, template: Template, numbers: list[Expression]) -> list[list[Expression]]:
         """A parameter, and in a long template any symbol, stands only for itself; others for their unit."""
-        parameters = {term.data for term in self._system.parameters.values()}
+        parameters = {term.data for term in self.system.parameters.values()}
         variables = [leaf for leaf, _ in template.signs if leaf not in parameters]
         options = []
         for leaf, _ in template.signs:
@@ -351,6 +370,24 @@ class Grammar:
                         yield _test_truth(
                             f"any({text} for other in {nodes})", exists([node], term), every, weight
                         )
+
+
+def _list_indexed(terms: Iterable[Term]) -> Iterator[Sort]:
+    for term in terms:
+        if term.op is Op.AT and term.args[0].op is not Op.CONSTANT:
+            yield term.sort
+        positions = [part.args[0].sort for part in term.args if part.op is Op.INDEX]
+        if (positions and any(part.op not in (Op.INDEX, Op.CONSTANT) for part in term.args)) or (
+            positions and term.op in ARITHMETIC
+        ):
+            yield positions[0]
+
+
+def _with_opposite(test: _Test) -> list[_Test]:
+    """An atom is also false if its guards fail, so the opposite of a guarded test is another atom."""
+    if not any(one.guards for one in test.used):
+        return [test]
+    return [test, test._replace(text=test.negation, negation=test.text, term=neg(test.term), is_bool=True)]
 
 
 def _weigh(test: _Test) -> float:

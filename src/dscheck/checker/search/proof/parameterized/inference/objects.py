@@ -14,6 +14,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     INT,
     TRUE,
     Op,
+    Sort,
     SortKind,
     Term,
     both,
@@ -151,17 +152,20 @@ class Objects:
                     text = f"self.all({self.show(group.cls)})[{values.index(node)}]"
                     yield Expression(text, node, "", weight=-_FIELD_WEIGHT)
 
+    def name_list(self, nodes: Sort) -> str:
+        """Return the text of a list that begins with the nodes of a sort."""
+        for declared in self._world.variables.values():
+            value = self._system.state[declared]
+            if declared.is_constant and declared.nodes is None and type(value) is Collection:
+                if value.cls is list and {kind_of(part.value) for part in value.parts} == {nodes}:
+                    return f"self.{declared.name}"
+        return f"self.all({self.show(self._world.find_group(nodes).cls)})"
+
     def _test_group(self, text: str, group: Nodes, others: Sequence[Nodes | None]) -> tuple[str, ...]:
         """Return the tests that a node is of one group, and not of some others."""
         rivals = [one for one in others if one and one is not group]
         if any(one.cls is group.cls for one in rivals):
-            lists = self._world.variables.values()
-            for declared in (one for one in lists if one.is_constant and one.nodes is None):
-                value = self._system.state[declared]
-                if type(value) is Collection and {kind_of(part.value) for part in value.parts} == {
-                    group.sort
-                }:
-                    return (f"{text} in self.{declared.name}",)
+            return (f"{text} in {self.name_list(group.sort)}",)
         return (f"type({text}) is {self.show(group.cls)}",) if rivals else ()
 
     def _list_nodes(self) -> Iterator[ObjectKind]:

@@ -101,6 +101,7 @@ class Separator:
         self._grammar, self._tier, self._work = grammar, tier, work
         self._large_samples, self._samples = list(samples), list(samples)
         self._columns: dict[Signature, _Columns] = {}
+        self._parameters = {term.data for term in grammar.system.parameters.values()}
         self._random = np.random.default_rng(0)
 
     def add_reachable(self, state: Tables) -> None:
@@ -275,7 +276,10 @@ class Separator:
                     Literal(*one, bool(target[bit // 8] >> bit % 8 & 1)) for bit, one in chosen if one
                 ]
                 mentioned = {position for literal in literals for position in literal.positions}
-                if all(kinds[kind].clauses or at in mentioned for at, kind in enumerate(signature)):
+                is_about_state = loops or any(one.atom.term.symbols - self._parameters for one in literals)
+                if is_about_state and all(
+                    kinds[k].clauses or at in mentioned for at, k in enumerate(signature)
+                ):
                     weight = sum(1 + literal.atom.weight for literal in literals)
                     yield (
                         stage.penalty + loops + weight - 0.3 * (len(signature) - loops),

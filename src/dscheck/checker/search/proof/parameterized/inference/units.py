@@ -5,13 +5,23 @@ Such integers have one *unit*, as terms and indexes of a log have two. Atoms com
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
+from itertools import product
 from typing import Final, NamedTuple
 
 from networkx.utils import UnionFind
 
-from dscheck.checker.search.proof.parameterized.logic.terms import ARITHMETIC, INT, Op, Term, in_order
+from dscheck.checker.search.proof.parameterized.logic.terms import (
+    ARITHMETIC,
+    INT,
+    Op,
+    Term,
+    in_order,
+    is_bound,
+    list_subterms,
+)
 from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
 
 _MAX_BRANCHES: Final = 6
@@ -37,9 +47,11 @@ class Template(NamedTuple):
 
 
 def name_leaf(term: Term) -> Hashable:
-    """Return what identifies the source of an integer; None for a variable."""
+    """Return what identifies the source of an integer; None for a bound variable."""
     if term.op is Op.SYMBOL:
-        return str(term.data).partition(".k")[0]
+        return re.sub(r"\.k\d+", "", term.data)
+    if term.op is Op.VARIABLE:
+        return None if is_bound(term) else term
     return term.args[0].sort if term.op in (Op.INDEX, Op.SUM) else None
 
 
@@ -69,6 +81,7 @@ class Units:
         """Those that integers are compared with."""
         self.templates: dict[Template, None] = {}
         for term in terms:
+            self._relate_members(term)
             if term.op in (Op.EQ, Op.LT) and term.args[0].sort is INT:
                 self._relate(*term.args)
                 self.constants |= {one.data: None for one in term.args if one.op is Op.CONSTANT}
@@ -77,8 +90,32 @@ class Units:
             held = next(
                 (one for one in numbers if one.op is Op.SYMBOL and one.data.startswith(shape.name)), None
             )
-            for number in numbers if held else ():
-                self._relate(held or number, number)
+            for number in numbers:
+                self._sets.union(shape.name, *list_leaves(number))
+                if held is not None:
+                    self._relate(held, number)
+
+        self.templates |= dict.fromkeys(self._list_conserved(system))
+
+    def _list_conserved(self, system: TransitionSystem) -> Iterator[Template]:
+        """If one integer is decremented and another incremented, a parameter may limit their sum."""
+        steps = [(one.signs[0][0], one.constant) for one in self.templates if len({*dict(one.signs)}) == 1]
+        for (down, fall), (up, rise), parameter in product(steps, steps, system.parameters.values()):
+            if fall > 0 > rise and self.find(down) == self.find(up) == self.find(parameter.data):
+                yield Template(((down, 1), (up, 1), (parameter.data, -1)), 0)
+
+    def _relate_members(self, term: Term) -> None:
+        """The integers that a set is asked for have the unit of its members."""
+        if term.op is Op.SYMBOL and ".has" in term.data and term.args and term.args[-1].sort is INT:
+            self._sets.union(term.data.rpartition(".has")[0], *list_leaves(term.args[-1]))
+
+    def add_variable(self, variable: Term, condition: Term) -> None:
+        """Give a variable the unit of the integers that its condition relates it to."""
+        for term in list_subterms([condition]) if variable.sort is INT else ():
+            if variable in term.args:
+                self._relate_members(term)
+                if term.op in (Op.EQ, Op.LT):
+                    self._sets.union(*list_leaves(term.args[0]), *list_leaves(term.args[1]))
 
     def _relate(self, left: Term, right: Term) -> None:
         if leaves := list_leaves(left) + list_leaves(right):

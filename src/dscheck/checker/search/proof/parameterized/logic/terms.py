@@ -279,6 +279,11 @@ def bind(op: Op, bound: Term, body: Term) -> Term:
     return make(op, (standard, body), {Op.PICK: bound.sort, Op.SUM: INT}.get(op, BOOL))
 
 
+def is_bound(variable: Term) -> bool:
+    """Return whether a variable has one of the standard names that `bind` gives."""
+    return bool(variable.data.startswith("x"))
+
+
 def solve(unknown: Term, condition: Term) -> Term | None:
     """Return a term that a condition equates with a variable, if there is one."""
     for part in conjuncts(condition):

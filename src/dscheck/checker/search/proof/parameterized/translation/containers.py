@@ -323,7 +323,9 @@ def _view_values(run: Interpreter, holder: Value) -> View:
 
 def _view_items(run: Interpreter, holder: Value) -> View:
     start = len(run.log)
-    return run.make_view(Collection(list, run.open(holder).parts), start, is_iterator=False)
+    view = run.make_view(Collection(list, run.open(holder).parts), start, is_iterator=False)
+    view.has_entries = True
+    return view
 
 
 def copy_container(run: Interpreter, holder: Value) -> Value:

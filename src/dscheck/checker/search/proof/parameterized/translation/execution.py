@@ -98,6 +98,8 @@ class View(Transient):
     """For an iterator: the number of binders when it was created."""
     is_used: bool = False
     is_network: bool = False
+    has_entries: bool = False
+    """Whether it is the `items()` of a dict."""
 
 
 @dataclass(frozen=True)

@@ -40,6 +40,7 @@ from dscheck.checker.search.proof.parameterized.translation.execution import (
     Access,
     Cell,
     Mode,
+    View,
 )
 from dscheck.checker.search.proof.parameterized.translation.frames import Exit, Local, Slot
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
@@ -78,20 +79,34 @@ def run_for(run: Interpreter, node: Node) -> None:
     else:
         groups = [list(items.renamed())]
     for group in groups:
-        frame.jumps, path, returned = [], run.path, len(frame.returns)
+        frame.jumps, path, returned, begin = [], run.path, len(frame.returns), len(run.log)
         if len(group) == 1 and not group[0].variables and not items.may_repeat:
             with run.under(group[0].condition):
                 run.assign(target, group[0].value)
                 run.execute(body)
         else:
             _run_in_parallel(run, node, items, group)
+        _require_unchanged(source, source_reads, group, run.log[begin:])
         broken = [jump.path for jump in frame.jumps if jump.is_break]
         breaks += broken
         run.path = both(path, *map(neg, broken), *(neg(one.path) for one in frame.returns[returned:]))
-    run.require_unchanged(source_reads, start, "a loop that changes what it iterates over")
     frame.jumps = outer_jumps
     run.execute(otherwise)
     run.path = either(run.path, *breaks)
+
+
+def _require_unchanged(source: Value, reads: list[Access], parts: list[Part], accesses: list[Access]) -> None:
+    """A loop over the keys or items of a dict may assign the entry of its current key."""
+    key = None
+    if len(parts) == 1 and type(source) is View and source.has_entries:
+        key = parts[0].value.values[0]
+    elif len(parts) == 1 and type(source) is Reference and source.cls is dict:
+        key = parts[0].value
+    for read, access in product(reads, accesses):
+        if access.mode is not Mode.READ and access.root == read.root:
+            is_own = key is not None and access.selector[len(read.selector) :][:1] == (key,)
+            if not is_own or access.mode is Mode.REMOVE:
+                raise Unsupported("a loop that changes what it iterates over")
 
 
 @contextmanager

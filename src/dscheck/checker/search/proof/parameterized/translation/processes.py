@@ -49,6 +49,8 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     choice,
     contains,
     make_tuple,
+    map_cases,
+    merge,
     select,
     some,
 )
@@ -112,7 +114,16 @@ def make_site(function: FunctionType, number: int | None, position: Position | N
 
 def _make_frame(function: FunctionType, frame: Record, position: Position | None) -> Record:
     number, *values = frame.values
-    return Record(make_site(function, number.data, position), tuple(values))
+    site = make_site(function, number.data, position)
+    helpers = generators.find_translation(function, position is not None).generators
+    named = zip(site.names, values, strict=True)
+    return Record(site, tuple(map_cases(one, _drop_ended) if name in helpers else one for name, one in named))
+
+
+def _drop_ended(helper: Record) -> Record:
+    """A generator never keeps a helper or a loop that has ended."""
+    function, frame = helper.values
+    return make_tuple(function, merge(case for case in cases(frame) if case[1] is not None))
 
 
 def _resume(
