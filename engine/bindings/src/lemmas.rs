@@ -1,13 +1,13 @@
 //! The search for the atoms of a lemma.
 
-use dscheck_util::hitting_sets::{self, Limits};
+use dscheck_util::hitting_sets::{Limits, Rows};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 /// Rows of bits, each of `width` bytes.
 #[pyclass(module = "dscheck._engine")]
 pub struct BitRows {
-    words: Vec<u64>,
+    rows: Rows,
     width: usize,
 }
 
@@ -23,14 +23,14 @@ impl BitRows {
         if width == 0 || width % 8 != 0 {
             return Err(PyValueError::new_err("the width of a row must be a positive multiple of 8"));
         }
-        Ok(Self { words: Vec::new(), width })
+        Ok(Self { rows: Rows::new(width / 8), width })
     }
 
     fn extend(&mut self, rows: &[u8]) -> PyResult<()> {
         if rows.len() % self.width != 0 {
             return Err(PyValueError::new_err("the rows have another width"));
         }
-        self.words.extend(to_words(rows));
+        rows.chunks_exact(self.width).for_each(|row| self.rows.push(&to_words(row)));
         Ok(())
     }
 
@@ -47,8 +47,7 @@ impl BitRows {
             return Err(PyValueError::new_err("the target or the mask has another width"));
         }
         let limits = Limits { size, count, work };
-        let found =
-            hitting_sets::find_hitting_sets(&self.words, &to_words(target), &to_words(allowed), limits);
+        let found = self.rows.find_hitting_sets(&to_words(target), &to_words(allowed), limits);
         Ok(((!found.is_impossible).then_some(found.sets), found.work))
     }
 }

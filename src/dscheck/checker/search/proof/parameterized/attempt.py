@@ -16,7 +16,12 @@ from dscheck.checker.search.proof.parameterized.description import (
 )
 from dscheck.checker.search.proof.parameterized.inference.atoms import Grammar
 from dscheck.checker.search.proof.parameterized.inference.finite import TooHard
-from dscheck.checker.search.proof.parameterized.inference.induction import Induction, Stuck, Unconfirmed
+from dscheck.checker.search.proof.parameterized.inference.induction import (
+    Induction,
+    Obligation,
+    Stuck,
+    Unconfirmed,
+)
 from dscheck.checker.search.proof.parameterized.inference.lemmas import Invariant, translate_declared
 from dscheck.checker.search.proof.parameterized.inference.separation import Sample
 from dscheck.checker.search.proof.parameterized.logic.tables import Tables, TooLarge
@@ -27,34 +32,40 @@ from dscheck.checker.search.proof.parameterized.samples.instances import is_cove
 from dscheck.checker.search.proof.parameterized.samples.sampling import Sampler
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
-from dscheck.checker.search.proof.parameterized.work import SECOND, OutOfWork, Work
+from dscheck.checker.search.proof.parameterized.work import OutOfWork, Work
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 
-class _Growth(NamedTuple):
-    """What an instance adds to the default values of the free parameters."""
+class _Plan(NamedTuple):
+    """How to sample one instance."""
 
     nodes: tuple[int, ...]
     others: tuple[int, ...]
-    """These two repeat, for any number of parameters."""
-    states: int
+    """What to add to the default values of the size parameters, and of the other free ones. Each repeats."""
+    searched: int = 0
+    walked: int = 0
+    """The numbers of states to take from a search, and from walks."""
 
 
 _INSTANCES: Final = (
-    _Growth((0,), (0,), 1_000),
-    _Growth((1,), (1, 0), 800),
-    _Growth((0, 1), (2, 3, 1), 800),
-    _Growth((2, 0), (0, 2, 1), 600),
-    _Growth((1, 0), (-9, 0), 150),
-    _Growth((0,), (1, -9, -9), 150),
+    _Plan((0,), (0,), searched=1_000),
+    _Plan((1,), (1, 0), walked=800),
+    _Plan((0, 1), (2, 3, 1), walked=800),
+    _Plan((2, 0), (0, 2, 1), walked=600),
+    _Plan((1, 0), (-9, 0), walked=150),
+    _Plan((0,), (1, -9, -9), walked=150),
 )
-"""The first is searched, and the others get walks. A lemma that compares two parameters must fail in some."""
-_SEARCHED_STATES: Final = 60_000
+"""A lemma that compares two parameters must fail in some of them."""
+_FURTHER_INSTANCES: Final = (_Plan((0,), (1,), 2_000, 1_000), _Plan((1,), (0,), 4_000, 3_000))
+_SEARCHED_PER_SAMPLED: Final = 60
+_WORK_PER_SAMPLED: Final = 300
 _COMPARED_STATES: Final = 3
-_TIER_SHARES: Final = (0.4, 0.65, 1.0)
+_TIER_SHARES: Final = (0.55, 0.7, 1.0)
 """The share of the remaining work that each tier may take."""
+_FIRST_SHARE: Final = 0.2
+"""The same, until there are further samples."""
 
 
 class Attempt:
@@ -64,34 +75,40 @@ class Attempt:
         self.system = system = TransitionSystem(model, free, work)
         if not is_covered(system, {name: model.params[name] for name in free}):
             raise Unsupported("a class without nodes", type(model).setup)
+        self._induction: Induction | None = None
         self.sizes = list_size_parameters(system)
         wanted = [one for one in model.declared("always") if one.name in properties]
         self._goals = [*(translate_declared(system, one) for one in wanted), Invariant("", TRUE, None)]
 
     def run(self) -> Inference:
-        """Raises Violated, or Mismatch."""
-        induction = None
+        """Raises Violated, Unsupported or Mismatch."""
         try:
-            samples = [Sample(tables) for tables in self._list_samples()]
-            hints = list(self._list_hints(samples))
-            grammar = Grammar(self.system, [one.term for one in (*self._goals, *hints)])
-            for tier, share in enumerate(_TIER_SHARES):
-                induction = Induction(self.system, self._goals, hints, grammar, tier, samples)
-                try:
-                    with self._work.limited_to(share):
-                        return describe_proof(self.system, induction.run())
-                except (Stuck, OutOfWork, TooLarge):
-                    if tier == len(_TIER_SHARES) - 1:
-                        raise
-            raise AssertionError
+            return describe_proof(self.system, self._infer())
         except Unconfirmed as error:
             return Inference(obstacle=describe_unconfirmed(error.obligation))
         except Stuck:
             obstacle = "no lemma was found that excludes the state below"
         except (OutOfWork, TooHard, TooLarge):
             obstacle = "the search for lemmas reached its limit"
-        blocker = describe_blocker(*induction.blocker) if induction and induction.blocker else None
-        return Inference(obstacle=obstacle, blocker=blocker)
+        blocker = self._induction and self._induction.blocker
+        return Inference(obstacle=obstacle, blocker=describe_blocker(*blocker) if blocker else None)
+
+    def _infer(self) -> dict[Obligation, str]:
+        """If no lemma fits, try more atoms. If wrong guesses take the work, try more samples first."""
+        samples = self._take_samples(_INSTANCES)
+        hints = list(self._list_hints(samples))
+        grammar = Grammar(self.system, [one.term for one in (*self._goals, *hints)])
+        tier, has_all_samples = 0, False
+        while True:
+            self._induction = Induction(self.system, self._goals, hints, grammar, tier, samples)
+            try:
+                with self._work.limited_to(_TIER_SHARES[tier] if has_all_samples else _FIRST_SHARE):
+                    return self._induction.run()
+            except (Stuck, OutOfWork, TooLarge) as error:
+                if isinstance(error, OutOfWork) and not has_all_samples:
+                    samples, has_all_samples = samples + self._take_samples(_FURTHER_INSTANCES), True
+                elif (tier := tier + 1) == len(_TIER_SHARES):
+                    raise
 
     def _list_hints(self, samples: Sequence[Sample]) -> Iterator[Invariant]:
         for declared in self._model.declared("lemma"):
@@ -104,33 +121,34 @@ class Attempt:
 
     # -- samples
 
-    def _grow(self, growth: _Growth) -> dict[str, int]:
+    def _grow(self, plan: _Plan) -> dict[str, int]:
         declared, values = self._model.parameters(), {}
-        amounts = {True: cycle(growth.nodes), False: cycle(growth.others)}
+        amounts = {True: cycle(plan.nodes), False: cycle(plan.others)}
         for name, (least, most) in self.system.ranges.items():
             amount = next(amounts[name in self.sizes])
             value = max(least, min(self._model.params[name], declared[name].default) + amount)
-            value = max(value, 2) if amount >= 0 and growth is not _INSTANCES[0] else value
+            value = max(value, 2) if amount >= 0 and plan is not _INSTANCES[0] else value
             values[name] = value if most is None else min(value, most)
         return values
 
-    def _list_samples(self) -> Iterator[Tables]:
-        instances = [
-            (values, one) for one in _INSTANCES if is_covered(self.system, values := self._grow(one))
-        ]
+    def _take_samples(self, plans: Sequence[_Plan]) -> list[Sample]:
+        instances = [(values, plan) for plan in plans if is_covered(self.system, values := self._grow(plan))]
         given = {name: self._model.params[name] for name in self.system.free}
-        seen = []
-        for seed, (values, growth) in enumerate(instances or [(given, _INSTANCES[0])]):
-            if values not in seen[1:]:
+        samples, seen = [], []
+        for values, plan in instances or [(given, plans[0])]:
+            if (values, bool(plan.walked)) not in seen:
+                seen.append((values, bool(plan.walked)))
                 model = type(self._model)(**{**self._model.params, **values})
-                yield run_precisely(partial(self._sample, count=growth.states, seed=seed), model)
-                seen.append(values)
+                samples.append(Sample(run_precisely(partial(self._sample, plan=plan), model)))
+        return samples
 
-    def _sample(self, model: Model, count: int, seed: int) -> Tables:
-        sampler = Sampler(self.system, model, self._properties, seed)
-        states = sampler.walk(count) if seed else []
-        if seed < 2:
-            states += sampler.search(_SEARCHED_STATES, SECOND / 2, count)
+    def _sample(self, model: Model, plan: _Plan) -> Tables:
+        sampler = Sampler(self.system, model, self._properties, seed=plan.walked + plan.searched)
+        states = sampler.walk(plan.walked)
+        if plan.searched:
+            states += sampler.search(
+                plan.searched * _SEARCHED_PER_SAMPLED, plan.searched * _WORK_PER_SAMPLED, plan.searched
+            )
         tables, states = sampler.tabulate(states)
         for goal in self._goals:
             if not (holds := tables.evaluate_fully(goal.term, ())).all():

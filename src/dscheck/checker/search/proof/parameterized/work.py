@@ -22,7 +22,7 @@ class OutOfWork(Exception):  # noqa: N818 - an outcome of the proof, not an erro
 class Work:
     def __init__(self, limit: float, on_spent: Callable[[], None] = lambda: None) -> None:
         """`on_spent` reports progress, and may raise."""
-        self.limit, self._on_spent, self._counted = limit, on_spent, 0.0
+        self._limits, self._on_spent, self._counted = [limit], on_spent, 0.0
         self.queries = 0
         """The number of calls to Z3."""
 
@@ -33,16 +33,28 @@ class Work:
     @contextmanager
     def limited_to(self, share: float) -> Iterator[None]:
         """Allow a block only a share of the work that is left."""
-        limit = self.limit
-        self.limit = self.spent + share * (limit - self.spent)
+        self._limits.append(self.spent + share * (self._limits[-1] - self.spent))
         try:
             yield
         finally:
-            self.limit = limit
+            self._limits.pop()
+
+    @contextmanager
+    def beyond_share(self) -> Iterator[None]:
+        """Lift the innermost limit for a block."""
+        lifted = self._limits.pop()
+        try:
+            yield
+        finally:
+            self._limits.append(lifted)
+
+    def add(self, amount: float) -> None:
+        """Count work at a point where the proof must not stop, such as between two commands to Z3."""
+        self._counted += amount
 
     def spend(self, amount: float = 0) -> None:
         """Raises OutOfWork."""
         self._counted += amount
         self._on_spent()
-        if self.spent > self.limit:
+        if self.spent > self._limits[-1]:
             raise OutOfWork

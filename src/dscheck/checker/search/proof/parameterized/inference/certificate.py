@@ -48,6 +48,7 @@ def discharge(
         ]
     for seed, seconds in enumerate(_SECONDS_PER_QUERY):
         for script in list(scripts):
+            system.program.work.spend()
             solver.send(["(reset)", f"(set-option :smt.random_seed {seed})", script])
             is_satisfiable = solver.check(seconds)
             if is_satisfiable is False:

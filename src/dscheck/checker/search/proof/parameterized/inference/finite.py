@@ -142,6 +142,7 @@ class FiniteInstance:
     ) -> list[Invariant] | Counterexample:
         """Return a state that satisfies the failure and the invariants, or else some that exclude it."""
         script = self._script
+        self._system.program.work.spend()
         for invariant in assumed:
             if invariant not in self._labels:
                 label = self._labels[invariant] = f"assumed{len(self._labels)}"

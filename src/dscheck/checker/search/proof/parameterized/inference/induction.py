@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -29,6 +30,7 @@ class _Level(NamedTuple):
 
 _LEVELS: Final = (_Level(2, 2), _Level(3, 3), _Level(5, 3), _Level(6, 5))
 """The small instances. Lemmas about a majority of three nodes seldom hold for five."""
+_TIDYING_SHARE: Final = 0.3
 _CHEAP_LEVELS: Final = 2
 _ALL_LEVELS: Final = len(_LEVELS)
 
@@ -76,21 +78,22 @@ class Induction:
         self._progress: dict[Obligation, _Progress] = {}
         self._instances: dict[int, FiniteInstance | None] = {}
         self._random = np.random.default_rng(0)
-        self._solver = TextSolver(self._work)
+        self._solver = TextSolver(self._work, has_quantifiers=True)
         first = samples[0].tables.ints
         self._ints = range(min(first.start, -1) - 1, min(max(first.stop, 7), 12))
         self.blocker: tuple[Invariant, Counterexample] | None = None
         """The last CTI of a goal."""
-        self.rounds = 0
 
     def run(self) -> dict[Obligation, str]:
         """Return a script for each obligation that is not trivial. Raises Stuck, Unconfirmed or OutOfWork."""
         for levels in range(_CHEAP_LEVELS, _ALL_LEVELS + 1):
             self._close(levels)
             progress = {one: _Progress(p.levels, p.support) for one, p in self._progress.items()}
-            self._drop_redundant(levels)
             try:
-                return self._add_hints(self._certify(self._list_needed()))
+                with self._work.beyond_share():
+                    with suppress(OutOfWork), self._work.limited_to(_TIDYING_SHARE):
+                        self._drop_redundant(levels)
+                    return self._add_hints(self._certify(self._list_needed()))
             except Unconfirmed:
                 if levels == _ALL_LEVELS:
                     raise
@@ -154,7 +157,6 @@ class Induction:
                 progress.support = list(dict.fromkeys([*result, *progress.support]))
 
     def _refine(self, invariant: Invariant, cti: Counterexample) -> None:
-        self.rounds += 1
         if invariant in self._goals:
             self.blocker = invariant, cti
         if cti.step is not self._system.initial:

@@ -26,7 +26,7 @@ _REFUTING_ROWS: Final = 300
 _SETS_PER_ROW: Final = 12
 _CANDIDATES_PER_PASS: Final = 6
 _CELLS_PER_WORK: Final = 300
-_VISITS_PER_WORK: Final = 250
+_VISITS_PER_WORK: Final = 500
 
 
 class Literal(NamedTuple):

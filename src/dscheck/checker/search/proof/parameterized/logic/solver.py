@@ -11,14 +11,17 @@ import z3
 from dscheck.checker.search.proof.parameterized.work import SECOND, Work
 from dscheck.checker.search.proof.solving import Context, ProofAborted
 
-_Z3_STEPS_PER_SECOND: Final = 3_000_000
+_STEPS_PER_SECOND: Final = 2_500_000
+_QUANTIFIED_STEPS_PER_SECOND: Final = 700_000
+"""These two convert Z3's count of its work, which is the same on every machine."""
 _WORK_PER_CHARACTER: Final = 0.15
 _WORK_PER_QUERY: Final = 500
 _TOKEN: Final = re.compile(r'[()]|"[^"]*"|[^\s()]+')
 
 
 class TextSolver:
-    def __init__(self, work: Work) -> None:
+    def __init__(self, work: Work, *, has_quantifiers: bool = False) -> None:
+        self._rate = _QUANTIFIED_STEPS_PER_SECOND if has_quantifiers else _STEPS_PER_SECOND
         self._context, self._work = Context(), work
 
     def send(self, lines: Iterable[str]) -> list[Any]:
@@ -28,14 +31,14 @@ class TextSolver:
             output = z3.Z3_eval_smtlib2_string(self._context.ref(), text)
         except z3.Z3Exception as error:
             raise ProofAborted(str(error)) from None
-        self._work.spend(len(text) * _WORK_PER_CHARACTER + len(output))
+        self._work.add(len(text) * _WORK_PER_CHARACTER + len(output))
         return _parse(output)
 
     def check(self, seconds: float, assumptions: Iterable[str] = ()) -> bool | None:
         """Return whether the assertions are satisfiable; None if Z3 does not know after this much work."""
         [(_, before), answer, (_, reason), (_, after)] = self.send(
             [
-                f"(set-option :rlimit {int(seconds * _Z3_STEPS_PER_SECOND)})",
+                f"(set-option :rlimit {int(seconds * self._rate)})",
                 "(get-info :rlimit)",
                 f"(check-sat-assuming ({' '.join(assumptions)}))",
                 "(get-info :reason-unknown)",
@@ -46,7 +49,7 @@ class TextSolver:
         if answer == "unknown" and "keyboard" in reason:
             raise KeyboardInterrupt
         self._work.queries += 1
-        self._work.spend(_WORK_PER_QUERY + (int(after) - int(before)) * SECOND / _Z3_STEPS_PER_SECOND)
+        self._work.add(_WORK_PER_QUERY + (int(after) - int(before)) * SECOND / self._rate)
         return {"sat": True, "unsat": False}.get(answer)
 
 
