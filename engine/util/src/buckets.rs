@@ -71,7 +71,9 @@ impl SharedBucket {
         };
         let quarter = 4 * count_taken([3, 7, 11]);
         let position = quarter + count_taken([quarter, quarter + 1, quarter + 2]);
-        self.0[position..].iter().any(|free| free.compare_exchange(0, entry, Relaxed, Relaxed).is_ok())
+        // A compare-and-swap is slow even if it fails, as it would in each full bucket.
+        let mut free = self.0[position..].iter().filter(|entry| entry.load(Relaxed) == 0);
+        free.any(|free| free.compare_exchange(0, entry, Relaxed, Relaxed).is_ok())
     }
 }
 

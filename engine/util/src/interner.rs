@@ -20,6 +20,7 @@ use std::ops::Range;
 use crate::buckets::{BUCKET_ENTRIES, Bucket, SharedBucket, prefetch, prefetch_for_write};
 use crate::hashing::hash;
 use crate::large_pages::{allocate_table, extend_table, free_table};
+use crate::memory::reserve;
 use crate::records::Record;
 use crate::threads::{for_each, thread_count};
 
@@ -196,11 +197,27 @@ impl<K: Key> Interner<K> {
     /// Returns the key's number, and whether it is new.
     #[inline]
     pub fn intern(&mut self, key: K) -> (u32, bool) {
-        if let Some(number) = self.find(key) {
-            return (number, false);
+        let hash = key.hash();
+        match self.find_hashed(key, hash) {
+            Some(number) => (number, false),
+            None => (self.push(key, hash), true),
         }
-        self.append(&[key]);
-        (self.keys.len() as u32 - 1, true)
+    }
+
+    /// Like `append` for one key, whose bucket a lookup has just loaded. Returns its number.
+    fn push(&mut self, key: K, hash: u64) -> u32 {
+        reserve(&mut self.keys, 1);
+        self.keys.push(key);
+        let (count, buckets) = (self.keys.len() as u32, self.buckets_for(self.keys.len()));
+        if buckets > self.index.len() {
+            self.rebuild(buckets);
+        } else {
+            let (mut position, entry) = (self.home_position(hash), self.tag(hash) | count);
+            while !self.index[position].try_push(entry) {
+                position = self.next_position(position);
+            }
+        }
+        count - 1
     }
 
     /// Interns several keys, with prefetching. Yields the results of `intern`.
