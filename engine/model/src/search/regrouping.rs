@@ -18,6 +18,7 @@
 
 use dscheck_util::bit_set::BitSet;
 use dscheck_util::hashing::hash;
+use dscheck_util::threads::map;
 
 use super::space::StateSpace;
 use crate::layout::{Field, Grouping, Layout, NO_LEAF};
@@ -91,13 +92,13 @@ fn find_grouping(space: &StateSpace) -> Option<Grouping> {
     // A slot with only one value has no bits, and is left out.
     let by_number: Vec<u32> =
         (0..).zip(&layout.fields).filter(|(_, field)| field.mask != 0).map(|(slot, _)| slot).collect();
-    let candidates = [order_by_adjacency(&rules, &by_number), by_number].into_iter().filter_map(|order| {
+    let candidates = map([order_by_adjacency(&rules, &by_number), by_number].into_iter(), |order| {
         let (left, right) = order.split_at(sample.find_best_cut(&rules, &order)?);
         let grouping = fill_leaves(&rules, layout, [left, right]);
         layout.regroup(&rules, &grouping)?; // rejects a grouping whose slots do not fit their leaves
         Some((sample.estimate_cost(&grouping), grouping))
     });
-    let (cost, grouping) = candidates.min_by_key(|(cost, _)| *cost)?;
+    let (cost, grouping) = candidates.into_iter().flatten().min_by_key(|(cost, _)| *cost)?;
     // A new layout means re-encoding every state, so it must save at least a quarter of the cost. A flat
     // layout gets here only if it lacks room, so it is replaced at any cost.
     (layout.is_flat() || 4 * cost < 3 * sample.estimate_cost(&layout.grouping())).then_some(grouping)

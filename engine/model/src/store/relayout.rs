@@ -12,7 +12,7 @@
 //! So each table numbers its nodes in the order of the first state that has them, for any number of threads.
 //! Checkpoints rely on that order, since their later records refer to these ids.
 
-use dscheck_util::threads::{for_each, in_background_of, thread_count};
+use dscheck_util::threads::{for_each, for_each_beside, thread_count};
 
 use super::{Store, leaf_key, pair, unpair};
 use crate::layout::{LEAF_WORDS, Layout};
@@ -50,14 +50,7 @@ impl Reencoding<'_> {
         for batch in roots.chunks_mut(count_batch_states()) {
             let new_part = |roots| Part { roots, nodes: Store::new(self.to), new_ids: Vec::new() };
             let mut parts: Vec<Part> = batch.chunks_mut(TASK_STATES).map(new_part).collect();
-            let (mut tasks, mut threads) = (parts.iter_mut(), vec![(); thread_count()]);
-            in_background_of(
-                || self.merge(store, previous),
-                &mut threads,
-                &mut tasks,
-                |(), part| compress(part),
-            );
-            for_each(tasks, compress);
+            for_each_beside(|| self.merge(store, previous), parts.iter_mut().collect(), compress);
             previous = parts;
         }
         self.merge(store, previous);

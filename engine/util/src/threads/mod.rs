@@ -5,6 +5,7 @@
 //!     for_each(blocks.iter_mut(), expand);         a *section*: up to 8 threads share the blocks
 //!     ...                                          the caller alone; the 7 *helpers* wait
 //!     in_background_of(answer, .., walks, go_on);  the caller answers, while the helpers go on
+//!     for_each_beside(merge, parts, compress);     the same, and the caller then helps with the rest
 //! })
 //! ```
 //!
@@ -23,11 +24,16 @@ pub use timing::{background_time, parallel_time};
 
 use std::cell::Cell;
 use std::iter::{from_fn, once};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use pool::{Pool, Priority};
 use ranges::Ranges;
 use timing::{BackgroundTimes, TaskTimes};
+
+/// A helper takes background tasks for this long, and then looks for a section.
+const BACKGROUND_TURN: Duration = Duration::from_micros(200);
 
 thread_local! {
     /// The pool of the innermost `with_threads`. A section takes it out while it runs.
@@ -99,13 +105,40 @@ pub fn in_background_of<S: Send, T, R>(
     let Some(helpers) = helpers.filter(|_| threads > 1) else { return foreground() };
     let states: Vec<Mutex<&mut S>> = states.iter_mut().map(Mutex::new).collect();
     let (tasks, times) = (Mutex::new(tasks), Mutex::new(BackgroundTimes::default()));
-    let take_task = |thread: usize| {
-        let Some(task) = lock(&tasks).next() else { return false };
-        let own_times = TaskTimes::measure(once(task), |task| work(&mut lock(&states[thread]), task));
+    let is_over = AtomicBool::new(false);
+    let take_tasks = |thread: usize| {
+        let Some(first) = lock(&tasks).next() else { return false };
+        let end = Instant::now() + BACKGROUND_TURN;
+        let has_time = || !is_over.load(Ordering::Relaxed) && Instant::now() < end;
+        let turn = once(first).chain(from_fn(|| if has_time() { lock(&tasks).next() } else { None }));
+        let own_times = TaskTimes::measure(turn, |task| work(&mut lock(&states[thread]), task));
         lock(&times).add(own_times);
         true
     };
-    helpers.run(Priority::Background, &take_task, foreground)
+    helpers.run(Priority::Background, &take_tasks, || {
+        let result = foreground();
+        is_over.store(true, Ordering::Relaxed);
+        result
+    })
+}
+
+/// Like `for_each`, but this thread first calls `foreground`. The tasks are begun in order, so the longest
+/// should come first.
+pub fn for_each_beside<T: Send, R>(
+    foreground: impl FnOnce() -> R,
+    tasks: Vec<T>,
+    work: impl Fn(T) + Sync,
+) -> R {
+    let (tasks, mut states) = (Mutex::new(tasks.into_iter()), vec![(); thread_count()]);
+    let mut turns = 0..lock(&tasks).len();
+    let next_task = || lock(&tasks).next();
+    // This thread joins in while the helpers are still at their tasks.
+    let foreground = || {
+        let result = foreground();
+        for_each_lazily(&mut vec![(); thread_count()], from_fn(next_task), |(), task| work(task));
+        result
+    };
+    in_background_of(foreground, &mut states, &mut turns, |(), _| next_task().into_iter().for_each(&work))
 }
 
 /// Runs a thread for each state. `claim` returns the next task of a thread, given its number.
@@ -156,7 +189,7 @@ impl Drop for RestorePool {
 mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
     use std::sync::Barrier;
-    use std::sync::atomic::{AtomicU64, Ordering};
+    use std::sync::atomic::AtomicU64;
 
     use super::*;
 
@@ -206,6 +239,36 @@ mod tests {
                     let mut all = Vec::from_iter(taken.concat().into_iter().chain(outer).chain(inner));
                     all.sort_unstable();
                     assert_eq!(all, Vec::from_iter(0..2 * count));
+                }
+            });
+        }
+    }
+
+    #[test]
+    fn the_caller_takes_tasks_after_its_foreground_while_a_helper_is_busy() {
+        with_threads(2, || {
+            // The helper's first task ends only when another thread has begun the second.
+            let (has_begun, both_run) = (Barrier::new(2), Barrier::new(2));
+            let work = |task| {
+                if task == 0 {
+                    has_begun.wait();
+                }
+                both_run.wait();
+            };
+            for_each_beside(|| _ = has_begun.wait(), vec![0, 1], work);
+        });
+    }
+
+    #[test]
+    fn each_task_beside_a_foreground_is_done_once() {
+        for threads in [1, 2, 16] {
+            with_threads(threads, || {
+                for count in (0..1000).map(|round| round % 40) {
+                    let taken = Mutex::new(Vec::new());
+                    let work = |task| lock(&taken).push(task);
+                    assert_eq!(for_each_beside(|| count, Vec::from_iter(0..count), work), count);
+                    lock(&taken).sort_unstable();
+                    assert_eq!(*lock(&taken), Vec::from_iter(0..count));
                 }
             });
         }

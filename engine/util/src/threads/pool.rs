@@ -1,7 +1,7 @@
 //! The helper threads, and how they get their jobs.
 //!
-//! A helper prefers the job of a section. While there is none, it takes the tasks of the background job one
-//! by one.
+//! A helper prefers the job of a section. While there is none, it takes a few tasks of the background job at
+//! a time.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

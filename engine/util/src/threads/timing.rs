@@ -3,8 +3,9 @@
 //! No number of threads makes a section shorter than its longest task. The CPU time of the other tasks is
 //! `parallel_time`, and so is that of polling for another thread. All else that the process does is serial.
 
+use std::mem::{replace, take};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 static PARALLEL_NANOSECONDS: AtomicU64 = AtomicU64::new(0);
 static BACKGROUND_NANOSECONDS: AtomicU64 = AtomicU64::new(0);
@@ -29,15 +30,29 @@ pub(super) struct TaskTimes {
 
 impl TaskTimes {
     /// Calls `work` on each task.
+    ///
+    /// Reading a thread's clock is a system call, which costs as much as a short task. The wall clock is
+    /// cheap, and never shows less. So the thread's clock is read only after a task that may be the longest.
     pub fn measure<T>(tasks: impl Iterator<Item = T>, mut work: impl FnMut(T)) -> TaskTimes {
-        let (mut times, mut started) = (TaskTimes::default(), read_thread_clock());
+        let (first_reading, mut longest) = (read_thread_clock(), Duration::ZERO);
+        // `unread` is the real time of the tasks since the last reading.
+        let (mut last_reading, mut unread, mut started) = (first_reading, Duration::ZERO, Instant::now());
         for task in tasks {
             work(task);
-            let ended = read_thread_clock();
-            times.add(TaskTimes { total: ended - started, longest: ended - started });
-            started = ended;
+            let ended = Instant::now();
+            let real_time = ended - replace(&mut started, ended);
+            if real_time <= longest {
+                unread += real_time;
+            } else {
+                let reading = read_thread_clock();
+                let cpu_time = reading - replace(&mut last_reading, reading);
+                longest = longest.max(cpu_time.saturating_sub(take(&mut unread)));
+            }
         }
-        times
+        if !unread.is_zero() {
+            last_reading = read_thread_clock();
+        }
+        TaskTimes { total: last_reading - first_reading, longest }
     }
 
     /// No part of it is serial.
@@ -88,6 +103,6 @@ fn read_thread_clock() -> Duration {
 /// Elsewhere, the wall clock stands in.
 #[cfg(not(unix))]
 fn read_thread_clock() -> Duration {
-    static START: std::sync::LazyLock<std::time::Instant> = std::sync::LazyLock::new(std::time::Instant::now);
+    static START: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     START.elapsed()
 }
