@@ -165,7 +165,7 @@ impl Session<'_> {
         let Some(mut plan) = self.host.plan(self.window_end, missed)? else { return Ok(()) };
         let mut is_tracked = plan.is_tracked.into_iter();
         queries.misses.retain(|_| is_tracked.next() != Some(false));
-        plan.direct_trees.sort_unstable();
+        plan.direct_trees.sort(); // the stable sort is faster, since each method's trees are in order
         let is_new = plan.direct_trees != self.space.read_rules().direct.trees;
         queries.direct.new_trees = is_new.then_some(plan.direct_trees);
         Ok(())

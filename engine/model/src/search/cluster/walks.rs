@@ -54,7 +54,7 @@ impl WalkCommand {
             if has_goal || walker.has_finding() || walker.is_pending() || !walker.is_covered {
                 reply.deferred.push(walker.plan.number);
             } else {
-                walker.add_to(&mut reply.summary);
+                walker.into_counts().add_to(&mut reply.summary);
             }
         }
         Ok(reply)

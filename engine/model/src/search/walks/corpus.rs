@@ -17,6 +17,7 @@ use dscheck_util::hashing::{FastMap, FastSet, hash};
 use dscheck_util::random::Random;
 use dscheck_util::sorting::SharedSort;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::feature_cache::{Cost, FeatureCache, FeatureId};
 use super::features::{FAMILIES, Family, FeatureExtractor, ProjectionId};
@@ -251,22 +252,24 @@ impl Corpus {
         let family = &self.families[random.pick(&DRAWN_FAMILIES) as usize];
         // Most bugs need few of the terms and requests that a model allows, so most draws prefer cheap paths.
         let cost_exponent = random.below(4) as u32;
-        let mut best = None;
+        let mut drawn = SmallVec::<[_; DRAWN_PROJECTIONS * DRAWN_FEATURES]>::new();
         for _ in 0..DRAWN_PROJECTIONS {
             let projection = family.get(random.below(family.len()))?.index();
             let features = &self.features[projection];
             for _ in 0..DRAWN_FEATURES.min(features.len()) {
                 let position = random.below(features.len());
-                let Feature { visits, cost, .. } = features[position];
-                // Few visits mean less in a projection with many features.
-                let frequency = u64::from(visits) * features.len() as u64;
-                let score = frequency.saturating_mul(u64::from(cost).pow(cost_exponent));
-                if best.is_none_or(|(least, _, _)| score < least) {
-                    best = Some((score, projection, position));
-                }
+                prefetch(&features[position].visits);
+                drawn.push((projection, position));
             }
         }
-        let (_, projection, position) = best?;
+        let score = |&(projection, position): &(usize, usize)| {
+            let features = &self.features[projection];
+            let Feature { visits, cost, .. } = features[position];
+            // Few visits mean less in a projection with many features.
+            let frequency = u64::from(visits) * features.len() as u64;
+            frequency.saturating_mul(u64::from(cost).pow(cost_exponent))
+        };
+        let (projection, position) = drawn.iter().copied().min_by_key(score)?;
         let feature = &mut self.features[projection][position];
         feature.visits = feature.visits.saturating_add(1);
         Some(feature.path.prefix(feature.depth as usize))

@@ -4,7 +4,7 @@
 //! queries of one, the other goes on:
 //!
 //! ```text
-//! threads    even   odd    even   odd
+//! threads    even   odd    even   odd    corpora
 //! Python            even   odd    even   odd
 //! ```
 //!
@@ -55,10 +55,10 @@ impl RecentGenerations {
 
 impl Pipeline {
     /// Runs rounds until the walks have ended, or can be carried over. After a violation, it ends once all
-    /// walks before that one have.
-    pub fn run(self, session: &mut Session, walkers: &mut [Walker]) -> Result<(), SearchError> {
+    /// walks before that one have. Returns the queries of the last round, unless they are answered.
+    pub fn run(self, session: &mut Session, walkers: &mut [Walker]) -> Result<Queries, SearchError> {
         if session.refinement.is_some() {
-            return session.run_to_completion(walkers);
+            return session.run_to_completion(walkers).map(|()| Queries::default());
         }
         walkers.sort_by_cached_key(|walker| walker.plan.number % 2);
         let middle = walkers.partition_point(|walker| walker.plan.number % 2 == 0);
@@ -77,10 +77,13 @@ impl Pipeline {
             }
             session.poll()?;
         }
+        if !walkers.iter().any(Task::has_finding) {
+            return Ok(queries);
+        }
         if !queries.is_empty() {
             session.answer_and_journal(queries)?;
         }
-        if walkers.iter().any(Task::has_finding) { session.run_to_completion(walkers) } else { Ok(()) }
+        session.run_to_completion(walkers).map(|()| Queries::default())
     }
 
     fn can_end(self, walkers: &[Walker]) -> bool {

@@ -7,24 +7,25 @@
 
 use std::error::Error;
 use std::iter::once;
+use std::mem::take;
 use std::ops::Range;
 use std::time::Duration;
 
 use dscheck_util::sorting::SharedSort;
-use dscheck_util::threads::for_each;
+use dscheck_util::threads::for_each_beside;
 
 use super::generation::{Pipeline, RecentGenerations};
 use super::path::{Counterexample, Path, Violation};
 use super::plan::{RandomWalks, WalkPlan};
 use super::shrinking::shrink;
 use super::summary::{Summary, Work};
-use super::walker::{SuspendedWalker, Walker};
+use super::walker::{Counts, SuspendedWalker, Walker};
 use crate::expand::{Changes, Cursor};
 use crate::rules::RuleSet;
 use crate::search::cluster::DistributedWalks;
 use crate::search::report::{Report, Termination, TraceStep, WalkReport};
 use crate::search::session::{SearchError, Session};
-use crate::search::task::Task;
+use crate::search::task::{Queries, Task};
 
 /// After n walks, a generation has this many times the square root of n, within the following limits.
 const GENERATION_FACTOR: u64 = 6;
@@ -58,6 +59,8 @@ pub struct Simulation {
     numbers: Range<u64>,
     /// Those of them that are unfinished. There are none between two calls of `run`.
     carried: Vec<SuspendedWalker>,
+    /// The counts of the finished ones, until they are added to the summary.
+    finished: Vec<Counts>,
     summary: Summary,
     /// That of the queries of earlier sessions.
     earlier_work: u64,
@@ -83,12 +86,13 @@ impl RandomWalks {
 
 impl Simulation {
     pub fn new(walks: RandomWalks, first: u64, cluster: Option<DistributedWalks>) -> Simulation {
-        let (carried, summary, earlier_work, goals, counterexample) = Default::default();
+        let (carried, finished, summary, earlier_work, goals, counterexample) = Default::default();
         Simulation {
             walks,
             cluster,
             numbers: first..first,
             carried,
+            finished,
             summary,
             earlier_work,
             goals,
@@ -112,7 +116,8 @@ impl Simulation {
             Err(SearchError::Stop(stop)) => stop,
             Err(SearchError::Failure(error)) => return Err(error),
         };
-        self.carried.drain(..).for_each(|walker| walker.with(&self.walks).add_to(&mut self.summary));
+        self.finished.extend(self.carried.drain(..).map(SuspendedWalker::into_counts));
+        self.finished.drain(..).for_each(|counts| counts.add_to(&mut self.summary));
         self.earlier_work += Work::of_queries(session);
         Ok(self.build_report(session, stop))
     }
@@ -129,8 +134,8 @@ impl Simulation {
             let stop =
                 if self.counterexample.is_some() { Ok(()) } else { self.check_limits(session, limits) };
             if matches!(stop, Err(SearchError::Stop(Termination::States))) {
-                self.run_locally(session, Vec::new(), None)?;
-                self.learn_from_walks(&session.space.read_rules());
+                let queries = self.run_locally(session, Vec::new(), None)?;
+                self.learn_from_walks(session, queries)?;
             }
             let work = self.count_work(session);
             match &mut self.counterexample {
@@ -183,9 +188,9 @@ impl Simulation {
         if let Some(cluster) = &mut self.cluster {
             cluster.run(session, &self.walks, &mut plans, !self.carried.is_empty(), &mut self.summary)?;
         }
-        self.run_locally(session, plans, pipeline)?;
+        let queries = self.run_locally(session, plans, pipeline)?;
         let improvements = self.walks.corpus.improvements;
-        self.learn_from_walks(&session.space.read_rules());
+        self.learn_from_walks(session, queries)?;
         self.walks.is_saturated = self.walks.corpus.improvements == improvements;
         self.walks.longest_walk = Some(self.summary.depth as usize);
         self.adapt_liveness_interval(work_before, size);
@@ -196,29 +201,41 @@ impl Simulation {
         Ok(())
     }
 
-    /// Adds the discoveries in the order of their walks. Each corpus is one task.
-    fn update_corpora(&mut self) {
+    /// Adds the discoveries to the corpora, in the order of their walks, and the other counts to the summary.
+    /// Each corpus is one task, and so are those counts. They need no rules, so threads do them while this one
+    /// calls `foreground`.
+    fn add_finished_walks<R>(&mut self, foreground: impl FnOnce() -> R) -> R {
+        let mut discoveries = take(&mut self.summary.discoveries);
+        discoveries.extend(self.finished.iter_mut().filter_map(|counts| counts.discovery.take()));
+        discoveries.sort_by_integer(|discovery| discovery.walk as i64);
         let side_corpora = self.walks.side_searches.all.iter_mut().map(|search| &mut search.corpus);
         let corpora = once(&mut self.walks.corpus).chain(side_corpora);
-        let mut tasks: Vec<_> = corpora.map(|corpus| (corpus, Vec::new())).collect();
-        self.summary.discoveries.sort_by_integer(|discovery| discovery.walk as i64);
-        for discovery in self.summary.discoveries.drain(..) {
-            let (_, discoveries) = &mut tasks[discovery.side_search.map_or(0, |position| position + 1)];
-            discoveries.push(discovery);
+        let mut by_corpus: Vec<_> = corpora.map(|corpus| (corpus, Vec::new())).collect();
+        for discovery in discoveries {
+            let (_, own) = &mut by_corpus[discovery.side_search.map_or(0, |position| position + 1)];
+            own.push(discovery);
         }
-        for_each(tasks.into_iter(), |(corpus, discoveries)| {
-            discoveries.into_iter().for_each(|discovery| corpus.add(discovery));
-        });
+        let mut tasks: Vec<Box<dyn FnOnce() + Send>> = Vec::new();
+        for (corpus, discoveries) in by_corpus {
+            tasks.push(Box::new(|| discoveries.into_iter().for_each(|discovery| corpus.add(discovery))));
+        }
+        tasks.push(Box::new(|| self.finished.drain(..).for_each(|counts| counts.add_to(&mut self.summary))));
+        for_each_beside(foreground, tasks, |task| task())
     }
 
-    /// Gives the corpora and the side searches what the finished walks have found.
-    fn learn_from_walks(&mut self, rules: &RuleSet) {
-        self.update_corpora();
-        let searches = &mut self.walks.side_searches;
+    /// Gives the summary, the corpora and the side searches what the finished walks have found. Meanwhile,
+    /// Python answers the queries.
+    fn learn_from_walks(&mut self, session: &mut Session, queries: Queries) -> Result<(), SearchError> {
+        let answer =
+            || if queries.is_empty() { Ok(()) } else { session.answer_and_journal(queries).map(drop) };
+        self.add_finished_walks(answer)?;
+        self.update_progress(session);
+        let (rules, searches) = (&session.space.read_rules(), &mut self.walks.side_searches);
         self.summary.clues.sort_by_integer(|clues| clues.walk as i64);
         self.summary.clues.drain(..).for_each(|clues| searches.add(rules, clues));
         let new_positions = searches.update(rules);
         self.carried.iter_mut().for_each(|walker| walker.plan.move_side_search(&new_positions));
+        Ok(())
     }
 
     /// A check of liveness evaluates every step of many states, and can cost as much as a hundred walks.
@@ -232,19 +249,19 @@ impl Simulation {
     }
 
     /// Runs the carried walks and new ones in this process. Their counts and violations are kept even if a
-    /// limit stops them.
+    /// limit stops them. Returns the queries that are not answered yet.
     fn run_locally(
         &mut self,
         session: &mut Session,
         plans: Vec<WalkPlan>,
         pipeline: Option<Pipeline>,
-    ) -> Result<(), SearchError> {
+    ) -> Result<Queries, SearchError> {
         let resumed = self.carried.drain(..).map(|walker| walker.with(&self.walks));
         let mut walkers: Vec<Walker> =
             resumed.chain(plans.into_iter().map(|plan| Walker::new(&self.walks, plan))).collect();
         let outcome = match pipeline {
             Some(pipeline) => pipeline.run(session, &mut walkers),
-            None => session.run_to_completion(&mut walkers),
+            None => session.run_to_completion(&mut walkers).map(|()| Queries::default()),
         };
         let counterexamples = walkers.iter_mut().filter_map(|walker| walker.counterexample.take());
         self.counterexample = counterexamples.min_by_key(Counterexample::rank);
@@ -258,10 +275,9 @@ impl Simulation {
             if walker.is_pending() && outcome.is_ok() && self.counterexample.is_none() {
                 self.carried.push(walker.with(()));
             } else {
-                walker.add_to(&mut self.summary);
+                self.finished.push(walker.into_counts());
             }
         }
-        self.update_progress(session);
         outcome
     }
 

@@ -105,7 +105,7 @@ struct Progress {
 
 /// What a walk adds to the `Summary`. The prefix counts only for `depth`.
 #[derive(Default)]
-struct Counts {
+pub struct Counts {
     /// The fingerprints of its states.
     visited: FastSet<u64>,
     /// The tree of each step that was tried, including those that changed nothing or left a bound.
@@ -115,8 +115,25 @@ struct Counts {
     depth: usize,
     /// Whether the walk has reached a state without enabled steps.
     is_terminal: bool,
-    discovery: Option<Discovery>,
+    pub discovery: Option<Discovery>,
     clues: Option<Clues>,
+    work: Work,
+}
+
+impl Counts {
+    pub fn add_to(self, summary: &mut Summary) {
+        let Counts { visited, taken, pruned, depth, is_terminal, discovery, clues, work } = self;
+        // A walk that was stopped before it checked its first state does not count.
+        summary.walks += u64::from(!visited.is_empty() || pruned > 0);
+        summary.depth = summary.depth.max(depth as u64);
+        summary.work.add(work);
+        summary.tally.pruned += pruned;
+        summary.tally.terminal += u64::from(is_terminal);
+        taken.into_iter().for_each(|tree| summary.tally.count_transition(tree, 1));
+        visited.into_iter().for_each(|fingerprint| summary.states.add(fingerprint));
+        summary.discoveries.extend(discovery);
+        summary.clues.extend(clues);
+    }
 }
 
 pub type Walker<'a> = Walk<&'a RandomWalks>;
@@ -141,6 +158,11 @@ pub struct Walk<Walks> {
 }
 
 impl<Walks> Walk<Walks> {
+    /// Returns the counts of the walk so far.
+    pub fn into_counts(self) -> Counts {
+        Counts { work: self.work, ..self.counts }
+    }
+
     /// Suspends or resumes it.
     pub fn with<Other>(self, walks: Other) -> Walk<Other> {
         let Walk { plan, scheduler, hold, stage, progress, counts, .. } = self;
@@ -215,21 +237,6 @@ impl<'a> Walker<'a> {
             is_covered: true,
             queries: Queries::default(),
         }
-    }
-
-    /// Adds the counts of the walk so far.
-    pub(crate) fn add_to(self, summary: &mut Summary) {
-        let Counts { visited, taken, pruned, depth, is_terminal, discovery, clues } = self.counts;
-        // A walk that was stopped before it checked its first state does not count.
-        summary.walks += u64::from(!visited.is_empty() || pruned > 0);
-        summary.depth = summary.depth.max(depth as u64);
-        summary.work.add(self.work);
-        summary.tally.pruned += pruned;
-        summary.tally.terminal += u64::from(is_terminal);
-        taken.into_iter().for_each(|tree| summary.tally.count_transition(tree, 1));
-        visited.into_iter().for_each(|fingerprint| summary.states.add(fingerprint));
-        summary.discoveries.extend(discovery);
-        summary.clues.extend(clues);
     }
 
     /// Moves the cursor's counts to the walk, and returns their work.
