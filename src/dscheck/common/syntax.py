@@ -249,6 +249,8 @@ def list_bound_names(nodes: Iterable[ast.AST]) -> Iterator[str]:
         match node:
             case ast.Name(id=name, ctx=ast.Store() | ast.Del()):
                 yield name
+            case ast.Name() | ast.Constant() | ast.expr_context():  # a shortcut for the most frequent nodes
+                pass
             case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
                 yield name
             case ast.alias(name=name, asname=alias):

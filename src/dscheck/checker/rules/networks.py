@@ -149,13 +149,13 @@ class Network(ABC):
         message. While it has any other value, the place counts as a member of the collection for `group`,
         which is the message class or "channels".
         """
-        if identity not in self._places:
+        if (place := self._places.get(identity)) is None:
             self._places[identity] = place = Place(self._model, name, place_key)
             self._slots.declare(place, zero, self._collection(group))
             for message_filter, collection in self._selections.items():
                 if message_filter.matches(place_key):
                     self._slots.join(place, collection)
-        return self._places[identity]
+        return place
 
     def _collection(self, group: Any) -> Collection:
         if group not in self._collections:

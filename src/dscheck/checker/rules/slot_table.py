@@ -74,6 +74,8 @@ class Slots:
         self._updates: dict[int, tuple[Slot, Function]] = {}
         self._observed: dict[int, Slot | Group] = {}
         """A cache: the slot or group that each observation reads, by its number."""
+        self._cached_slots = 0
+        """The number of slots that `_observed` has seen."""
         self._key_orders = _KeyOrders()
         self._selections: dict[Collection, dict[Hashable, Collection]] = {}
         """The results of `select` for each collection, by the identity of the filter."""
@@ -217,9 +219,14 @@ class Slots:
 
     def find_subject(self, observation: int) -> Slot | Group:
         if observation not in self._observed:
-            subjects: Iterable[Slot | Group] = (*self._slots.values(), *self._groups.values())
-            self._observed = {number: subject for subject in subjects for number in subject.observations()}
+            self._cache_observations([*self._by_number[self._cached_slots :], *self._groups.values()])
+            self._cached_slots = len(self._by_number)
+        if observation not in self._observed:  # it is a new view of an earlier slot
+            self._cache_observations(self._by_number)
         return self._observed[observation]
+
+    def _cache_observations(self, subjects: Iterable[Slot | Group]) -> None:
+        self._observed |= {number: subject for subject in subjects for number in subject.observations()}
 
     def observed_slots(self, observation: int) -> Iterable[int]:
         subject = self.find_subject(observation)

@@ -315,7 +315,7 @@ class Linker:
     # -- costs
 
     def take_counts(self) -> Iterator[Counts]:
-        """Yield the runs of each method since the last call."""
+        """Yield the runs since the last call, for each method that has any, or has ever had a fallback."""
         before, fallbacks = self._counts, self.compiler.count_fallbacks()
         self._counts = self.compiler.count_calls()
         for method, (now, earlier) in enumerate(zip_longest(self._counts, before, fillvalue=(0, 0, 0))):
@@ -324,6 +324,8 @@ class Linker:
                 for (number, location, reason), runs in fallbacks.items()
                 if number == method
             ]
+            if now == earlier and not found:
+                continue
             compiled, compared, inline = map(sub, now, earlier)
             found.sort(key=lambda fallback: -fallback.runs)
             yield Counts(self._trees[method], compiled, compared, inline, tuple(found))

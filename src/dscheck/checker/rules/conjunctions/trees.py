@@ -33,9 +33,10 @@ def list_conjuncts(system: CompiledModel, trees: Sequence[int], state: State) ->
         return []
     conjuncts: list[Instance] = []
     read_before = read_by_largest = 0
+    definition = Definition(plain)
     for tree in trees:
         whole = system.instances[tree]
-        splitter = Splitter(Definition(plain), partial(_run_trial, system, whole, state))
+        splitter = Splitter(definition, partial(_run_trial, system, whole, state))
         parts = list(islice(splitter.split(Context(lambda one: cast(FunctionType, one))), MAX_CONJUNCTS + 1))
         if len(conjuncts) + len(parts) > MAX_CONJUNCTS:
             return []
