@@ -62,7 +62,7 @@ _FURTHER_INSTANCES: Final = (_Plan((0,), (1,), 2_000, 1_000), _Plan((1,), (0,), 
 _SEARCHED_PER_SAMPLED: Final = 60
 _WORK_PER_SAMPLED: Final = 300
 _COMPARED_STATES: Final = 3
-_TIER_SHARES: Final = (0.55, 0.7, 1.0)
+_TIER_SHARES: Final = (0.65, 0.8, 1.0)
 """The share of the remaining work that each tier may take."""
 _FIRST_SHARE: Final = 0.2
 """The same, until there are further samples."""

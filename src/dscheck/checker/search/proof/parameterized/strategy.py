@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 INTERNAL_ERROR: Final = "please report this bug in dscheck"
 
-_FIRST_SHARE: Final = 0.75
+_FIRST_SHARE: Final = 0.9
 """The share of the remaining work that an attempt may take, unless it is the last."""
 _TRANSLATION_SHARE: Final = 0.15
 

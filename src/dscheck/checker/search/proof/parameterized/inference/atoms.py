@@ -8,6 +8,7 @@ from itertools import combinations, islice, product
 from typing import Final, NamedTuple
 
 from dscheck.checker.search.proof.parameterized.inference.objects import (
+    PARAMETER_WEIGHT,
     Expression,
     ObjectKind,
     Objects,
@@ -397,7 +398,8 @@ def _weigh(test: _Test) -> float:
 def _test_order(
     left: Expression, right: Expression, one: Term, other: Term, weight: float = 0
 ) -> Iterator[_Test]:
-    yield _compare(left, "==", right, eq(one, other), weight)
+    is_limit = any(not side.objects and side.weight >= PARAMETER_WEIGHT for side in (left, right))
+    yield _compare(left, "==", right, eq(one, other), weight + (HEAVY / 2 if is_limit else 0))
     yield _compare(left, "<", right, lt(one, other), weight)
     yield _compare(left, ">", right, lt(other, one), weight)
 

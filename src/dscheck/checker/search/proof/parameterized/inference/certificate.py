@@ -17,7 +17,10 @@ if TYPE_CHECKING:
     from dscheck.checker.search.proof.parameterized.inference.lemmas import Invariant
     from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
 
-_SECONDS_PER_QUERY: Final = (0.1, 1.5)
+_FIRST_SECONDS: Final = 0.1
+_RESTART_SECONDS: Final = 0.4
+_RESTARTS: Final = 10
+"""The time that Z3 takes on quantifiers varies widely with its seed, so restarts beat one long run."""
 
 
 def write_obligation(terms: Sequence[Term], *, is_dense: bool) -> str:
@@ -46,13 +49,18 @@ def discharge(
         scripts += [
             write_obligation(terms, is_dense=is_dense) for is_dense in (False, True)[: 1 + has_positions]
         ]
-    for seed, seconds in enumerate(_SECONDS_PER_QUERY):
-        for script in list(scripts):
-            system.program.work.spend()
-            solver.send(["(reset)", f"(set-option :smt.random_seed {seed})", script])
-            is_satisfiable = solver.check(seconds)
-            if is_satisfiable is False:
-                return script
-            if is_satisfiable:
-                scripts.remove(script)
+    tries = [(script, _FIRST_SECONDS) for script in scripts]
+    satisfiable = set()
+    for seed in range(len(tries) + _RESTARTS):
+        if not (undecided := [script for script in scripts if script not in satisfiable]):
+            break
+        retried = undecided[-1] if seed % 4 == 3 else undecided[0]
+        script, seconds = tries[seed] if seed < len(tries) else (retried, _RESTART_SECONDS)
+        system.program.work.spend()
+        solver.send(["(reset)", script])
+        command = f"(check-sat-using (using-params smt :random_seed {seed}))" if seed else "(check-sat)"
+        if (is_satisfiable := solver.check(seconds, command)) is False:
+            return script
+        if is_satisfiable:
+            satisfiable.add(script)
     return None

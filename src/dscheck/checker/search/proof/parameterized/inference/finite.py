@@ -157,7 +157,8 @@ class FiniteInstance:
         ]
         goal, names = script.write_closed(both(failure, *limits)), list(map(script.write_closed, chosen))
         self._send("(push)", f"(assert {goal})")
-        is_satisfiable = self._solver.check(_SECONDS_PER_QUERY, [self._labels[one] for one in assumed])
+        labels = " ".join(self._labels[one] for one in assumed)
+        is_satisfiable = self._solver.check(_SECONDS_PER_QUERY, f"(check-sat-assuming ({labels}))")
         if is_satisfiable is None:
             raise TooHard
         if not is_satisfiable:

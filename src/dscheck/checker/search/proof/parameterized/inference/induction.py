@@ -28,7 +28,7 @@ class _Level(NamedTuple):
     entries: int
 
 
-_LEVELS: Final = (_Level(2, 2), _Level(3, 3), _Level(5, 3), _Level(6, 5))
+_LEVELS: Final = (_Level(2, 2), _Level(3, 3), _Level(5, 3), _Level(6, 6))
 """The small instances. Lemmas about a majority of three nodes seldom hold for five."""
 _TIDYING_SHARE: Final = 0.3
 _CHEAP_LEVELS: Final = 2
@@ -120,6 +120,8 @@ class Induction:
         invariant, step = obligation
         if level not in self._instances:
             nodes, entries = _LEVELS[level]
+            if self._system.model.network == "persistent":  # it keeps the messages of all earlier rounds
+                entries *= 2
             size = find_size(self._system, nodes)
             ints = range(self._ints.start, max(self._ints.stop, max([0, *(size or {}).values()]) + 2))
             self._instances[level] = (

@@ -47,6 +47,7 @@ from dscheck.common.formatting import to_snake_case
 
 FRAME: Final = "frame"
 """The name of `read_frame` in lemmas."""
+PARAMETER_WEIGHT: Final = 0.3
 _FIELD_WEIGHT: Final = 0.2
 _INDIRECT_WEIGHT: Final = 0.7
 
@@ -141,7 +142,7 @@ class Objects:
             if not declared.is_constant:
                 yield self._read(Expression("self", None, ""), declared, value)
             elif type(value) is Term and value.sort is INT and value.op is not Op.CONSTANT:
-                yield Expression(f"self.{declared.name}", value, declared.name, weight=0.3)
+                yield Expression(f"self.{declared.name}", value, declared.name, weight=PARAMETER_WEIGHT)
             elif is_node(value) and value not in named:
                 named.add(value)
                 yield Expression(f"self.{declared.name}", value, "", weight=-_FIELD_WEIGHT)

@@ -12,7 +12,7 @@ from dscheck.checker.search.proof.parameterized.work import SECOND, Work
 from dscheck.checker.search.proof.solving import Context, ProofAborted
 
 _STEPS_PER_SECOND: Final = 2_500_000
-_QUANTIFIED_STEPS_PER_SECOND: Final = 700_000
+_QUANTIFIED_STEPS_PER_SECOND: Final = 1_500_000
 """These two convert Z3's count of its work, which is the same on every machine."""
 _WORK_PER_CHARACTER: Final = 0.15
 _WORK_PER_QUERY: Final = 500
@@ -34,13 +34,13 @@ class TextSolver:
         self._work.add(len(text) * _WORK_PER_CHARACTER + len(output))
         return _parse(output)
 
-    def check(self, seconds: float, assumptions: Iterable[str] = ()) -> bool | None:
+    def check(self, seconds: float, command: str = "(check-sat)") -> bool | None:
         """Return whether the assertions are satisfiable; None if Z3 does not know after this much work."""
         [(_, before), answer, (_, reason), (_, after)] = self.send(
             [
                 f"(set-option :rlimit {int(seconds * self._rate)})",
                 "(get-info :rlimit)",
-                f"(check-sat-assuming ({' '.join(assumptions)}))",
+                command,
                 "(get-info :reason-unknown)",
                 "(get-info :rlimit)",
                 "(set-option :rlimit 0)",

@@ -26,8 +26,8 @@ _FIRST_STATES: Final = 100
 """This many states near the start are always in the sample."""
 _FEW_MESSAGES: Final = 9
 _FIRST_PAUSE: Final = 500
-_WORK_PER_RUN: Final = 60
-_WORK_PER_VALUE: Final = 8
+_WORK_PER_RUN: Final = 45
+_WORK_PER_VALUE: Final = 4
 
 
 class Violated(Exception):  # noqa: N818 - an outcome of the proof, not an error
