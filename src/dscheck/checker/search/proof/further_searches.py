@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.search.diagnostics.accounting import describe_bounds, describe_zero_budgets
 from dscheck.checker.search.explore import explore
 from dscheck.checker.search.proof.parameterized.result import OtherViolation
-from dscheck.common.errors import ModelError
+from dscheck.checker.search.request import DeferredModel
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -17,12 +17,16 @@ if TYPE_CHECKING:
 
 LONG_SEARCH_STATES: Final = 5_000_000
 _LARGER_STATES: Final = 300_000
+_GROWTH: Final = (1, 2, 4)
 _MAX_NODES: Final = 12
-"""A larger instance is not searched."""
+_MAX_INITIAL_STATES: Final = 200
+"""Beyond these two, no larger instance is searched. Even its set-up may take long."""
 
 
-def search_invariants(model: Model, properties: Sequence[str], **limits: Any) -> Result:
-    return explore(model, properties=properties, deadlock=False, raise_on_interrupt=True, **limits)
+def search_invariants(model: Model | DeferredModel, properties: Sequence[str], **limits: Any) -> Result:
+    return explore(
+        cast("Model", model), properties=properties, deadlock=False, raise_on_interrupt=True, **limits
+    )
 
 
 def is_conclusive(result: Result, model: Model) -> bool:
@@ -31,46 +35,40 @@ def is_conclusive(result: Result, model: Model) -> bool:
     return result.is_finished and inherent.issuperset(result.account.assumptions)
 
 
-def _instantiate(model: Model, changes: Mapping[str, int]) -> Model | None:
-    """The user has not asked for this instance, so no error of it may fail the command."""
+def _count_added_nodes(model: Model, name: str) -> int:
+    """Return how many more nodes the next value of a parameter gives."""
     try:
-        return type(model)(**{**model.params, **changes})
-    except Exception:
-        return None
+        larger = type(model)(**{**model.params, name: model.params[name] + 1})
+    except Exception:  # the user has not asked for this instance, so its errors must not fail the command
+        return 0
+    return len(larger.layout.nodes) - len(model.layout.nodes)
 
 
-def _list_larger(model: Model, hint: Mapping[str, int]) -> Iterator[dict[str, int]]:
-    count, sizes = len(model.layout.nodes), []
-    for name, parameter in model.parameters().items():
-        if type(parameter.default) is int and not parameter.fault:
-            larger = _instantiate(model, {name: model.params[name] + 1})
-            if larger is not None and len(larger.layout.nodes) > count:
-                sizes.append(name)
-    if sizes:
-        yield from ({name: model.params[name] + more for name in sizes} for more in (1, 2, 4))
-    yield dict(hint)
+def _list_larger(model: Model) -> Iterator[dict[str, int]]:
+    numbers = (name for name, one in model.parameters().items() if type(one.default) is int and not one.fault)
+    added = {name: count for name in numbers if (count := _count_added_nodes(model, name)) > 0}
+    for more in _GROWTH:
+        if len(model.layout.nodes) + more * sum(added.values()) <= _MAX_NODES:
+            yield {name: model.params[name] + more for name in added}
 
 
 def search_larger_sizes(
     model: Model, properties: Sequence[str], hint: Mapping[str, int], seconds: float, memory: int | None
 ) -> OtherViolation | None:
     """Look for a violation with more nodes, and then with the parameters of `hint`."""
-    if len(model.layout.nodes) >= _MAX_NODES:
+    if len(model.layout.nodes) >= _MAX_NODES or len(model.layout.starts) > _MAX_INITIAL_STATES:
         return None
-    options = [
-        {name: value for name, value in changes.items() if value != model.params[name]}
-        for changes in _list_larger(model, hint)
-    ]
-    for number, changes in enumerate(options):
-        is_new = changes and changes not in options[:number]
-        if not is_new or (larger := _instantiate(model, changes)) is None:
-            continue
-        if len(larger.layout.nodes) > _MAX_NODES:
-            continue
+    options: list[dict[str, int]] = []
+    for values in (*_list_larger(model), hint):
+        changes = {name: value for name, value in values.items() if value != model.params[name]}
+        if changes and changes not in options:
+            options.append(changes)
+    for changes in options:
+        larger = DeferredModel(type(model), {**model.params, **changes})
+        limits = {"states": _LARGER_STATES, "time": seconds / len(options), "memory": memory}
         try:
-            limits = {"states": _LARGER_STATES, "time": seconds / len(options), "memory": memory}
             finding = search_invariants(larger, properties, workers=1, **limits).finding
-        except ModelError:
+        except Exception:  # as in `_count_added_nodes`
             continue
         if finding is not None:
             return OtherViolation(finding.name, finding.kind == "fault", changes)

@@ -180,7 +180,7 @@ class Proof(ModelOutcome):
         return () if self.inference is None else self.inference.lemmas
 
     def to_certificate(self) -> str | None:
-        """Return an SMT-LIB script whose every answer is `unsat`; None unless inference has found the proof."""
+        """Return an SMT-LIB script whose every answer is `unsat`; None without a proof by inference."""
         return self.inference.certificate if self.inference is not None and self.inference.is_proved else None
 
     @property

@@ -77,7 +77,7 @@ _LONG_SEARCH_SECONDS: Final = 20
 _LARGER_SIZES_SECONDS: Final = 8
 _MIN_SECONDS: Final = 1
 _MANY_NODES: Final = 12
-"""With more, even the base case is slow, so it waits for the proof, and then covers the initial states only."""
+"""With more, even the base case is slow. So it follows the proof, and then has the initial states only."""
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
 """A keyword that is both one of these options and a parameter of the model is a TypeError.

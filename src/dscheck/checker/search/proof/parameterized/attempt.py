@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from itertools import cycle
+from math import prod
 from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -28,7 +29,11 @@ from dscheck.checker.search.proof.parameterized.logic.tables import Tables, TooL
 from dscheck.checker.search.proof.parameterized.logic.terms import TRUE
 from dscheck.checker.search.proof.parameterized.result import Inference
 from dscheck.checker.search.proof.parameterized.samples.comparison import compare_steps
-from dscheck.checker.search.proof.parameterized.samples.instances import is_covered, list_size_parameters
+from dscheck.checker.search.proof.parameterized.samples.instances import (
+    count_nodes,
+    is_covered,
+    list_size_parameters,
+)
 from dscheck.checker.search.proof.parameterized.samples.sampling import Sampler
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
@@ -61,6 +66,7 @@ _INSTANCES: Final = (
 _FURTHER_INSTANCES: Final = (_Plan((0,), (1,), 2_000, 1_000), _Plan((1,), (0,), 4_000, 3_000))
 _SEARCHED_PER_SAMPLED: Final = 60
 _WORK_PER_SAMPLED: Final = 300
+_MAX_SETUP_CHOICES: Final = 5_000
 _COMPARED_STATES: Final = 3
 _TIER_SHARES: Final = (0.65, 0.8, 1.0)
 """The share of the remaining work that each tier may take."""
@@ -131,11 +137,19 @@ class Attempt:
             values[name] = value if most is None else min(value, most)
         return values
 
+    def _can_sample(self, values: Mapping[str, int]) -> bool:
+        """The choices of `setup` may give exponentially many initial states."""
+        if not is_covered(self.system, values):
+            return False
+        sizes = Tables({}, 1, count_nodes(self.system, values), range(max([2, *values.values()])))
+        return prod(sizes.count_values(one.sort) for one in self.system.initial.choices) <= _MAX_SETUP_CHOICES
+
     def _take_samples(self, plans: Sequence[_Plan]) -> list[Sample]:
-        instances = [(values, plan) for plan in plans if is_covered(self.system, values := self._grow(plan))]
-        given = {name: self._model.params[name] for name in self.system.free}
+        instances = [(values, plan) for plan in plans if self._can_sample(values := self._grow(plan))]
+        if not instances and plans is _INSTANCES:
+            instances = [({name: self._model.params[name] for name in self.system.free}, plans[0])]
         samples, seen = [], []
-        for values, plan in instances or [(given, plans[0])]:
+        for values, plan in instances:
             if (values, bool(plan.walked)) not in seen:
                 seen.append((values, bool(plan.walked)))
                 model = type(self._model)(**{**self._model.params, **values})

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.messages import Message, format_route
 from dscheck.checker.search.proof.parameterized.logic.terms import Op, Sort, SortKind
 from dscheck.checker.search.proof.parameterized.result import Blocker, Inference
 from dscheck.checker.search.proof.parameterized.samples.instances import list_size_parameters
@@ -76,7 +76,7 @@ def describe_unconfirmed(obligation: Obligation) -> str:
         if invariant.evaluate is None
         else f"keeps {invariant.name or 'an inferred lemma'}"
     )
-    return f"the invariants are inductive in small instances, but Z3 could not show for all that {step.name} {claim}"
+    return f"in small instances {step.name} {claim}, but Z3 could not show that for all"
 
 
 def describe_blocker(invariant: Invariant, cti: Counterexample) -> Blocker:
@@ -129,5 +129,6 @@ def _format(world: World, datum: Datum) -> str:
         place = "done" if kind.cls.number is None else f"at line {kind.cls.line}"
         return f"{place} [{', '.join(fields)}]" if fields else place
     if _is_message(datum):
-        return f"{kind.cls.__name__}({', '.join(fields[2:])}) {'' if parts[0] == 'None' else parts[0]}->{parts[1]}"
+        route = format_route(None if parts[0] == "None" else parts[0], parts[1])
+        return f"{kind.cls.__name__}({', '.join(fields[2:])}) {route}"
     return f"{kind.cls.__name__}({', '.join(fields)})"

@@ -73,7 +73,8 @@ class _Strategy:
                 return replace(result, violation=violation, obstacle=obstacle)
             failure = result if failure is None or (result.blocker and not violation) else failure
         has_untried_size = bool(attempts) and bool(attempts[0].system.free)
-        failure = failure or Inference(obstacle=self._obstacle)
+        if failure is None or (self._obstacle and not has_untried_size):
+            failure = replace(failure or Inference(), obstacle=self._obstacle)
         return replace(failure, violation=violation, has_untried_size=has_untried_size)
 
     def _run_attempt(self, attempt: Attempt) -> Inference:

@@ -112,6 +112,10 @@ def _is_int(value: Value) -> bool:
     return type(value) is Term and value.sort is INT
 
 
+def _is_int_tuple(value: Value) -> bool:
+    return type(value) is Record and value.is_tuple and bool(value.values) and all(map(_is_int, value.values))
+
+
 def _is_frame(value: Value) -> bool:
     return any(type(one) is Record and type(one.cls) is Site for one in walk(value))
 
@@ -254,15 +258,18 @@ class Grammar:
                 if is_node(part.value) and part.value.sort in self._quorums and len(value.parts) == 1:
                     node, cls = variable(part.value.sort), self.system.world.find_group(part.value.sort).cls
                     text = f"self.is_majority({one.text}, {self.objects.show(cls)})"
-                    yield _test_truth(text, bind(Op.MAJORITY, node, contains(value, node)), [one])
+                    used = [Expression("", None, "majority"), one]
+                    yield _test_truth(text, bind(Op.MAJORITY, node, contains(value, node)), used)
 
     def _test_position(self, one: Expression) -> Iterator[_Test]:
         sites = [(condition, frame.cls) for condition, frame in cases(one.value) if type(frame.cls) is Site]
-        for name in dict.fromkeys(site.position.name for _, site in sites if one.process):
-            if name is not None:
-                is_there = either(*(condition for condition, site in sites if site.position.name == name))
-                named = Expression("", name, name)
-                yield _test_truth(f"at({self.objects.show(name)}, {one.process})", is_there, [one, named])
+        names = [
+            (condition, site.position.name) for condition, site in sites if site.position and one.process
+        ]
+        for name in dict.fromkeys(name for _, name in names if name is not None):
+            is_there = either(*(condition for condition, other in names if other == name))
+            text = f"at({self.objects.show(name)}, {one.process})"
+            yield _test_truth(text, is_there, [one, Expression("", name, name)])
         for line in dict.fromkeys(site.line for _, site in sites):
             is_there = either(*(condition for condition, site in sites if site.line == line))
             yield _Test(f"{one.text}.line == {line}", f"{one.text}.line != {line}", is_there, [one], 0.2)
@@ -292,18 +299,17 @@ class Grammar:
         elif type(one) is Collection and type(other) is Collection and one.cls in SETS:
             yield _compare(left, "<=", right, is_subset(one, other), HEAVY)
             yield _compare(left, ">=", right, is_subset(other, one), HEAVY)
-        elif type(one) is Record and type(other) is Record and one.is_tuple:
-            if all(map(_is_int, (*one.values, *other.values))):
-                yield _compare(left, "<", right, _is_less(one.values, other.values), HEAVY)
-                yield _compare(left, ">", right, _is_less(other.values, one.values), HEAVY)
+        elif _is_int_tuple(one) and _is_int_tuple(other):
+            yield _compare(left, "<", right, _is_less(one.values, other.values), HEAVY)
+            yield _compare(left, ">", right, _is_less(other.values, one.values), HEAVY)
 
     def _list_possible_members(
         self, holder: Expression, expressions: list[Expression], direct: list[Expression]
     ) -> Iterator[Expression]:
         parts = list(list_keys(holder.value).renamed())
         for part in parts:
-            for one in part.variables:
-                self._units.add_variable(one, part.condition)
+            for member in part.variables:
+                self._units.add_variable(member, part.condition)
         patterns = [part.value for part in parts]
         for one in expressions:
             is_hashable = not any(type(part) is Collection for part in walk(one.value))

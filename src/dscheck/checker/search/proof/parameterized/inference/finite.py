@@ -74,7 +74,7 @@ class Counterexample:
             for one, at in self.positions.items()
         }
         failure = substitute(self.failure, exact)
-        noise, is_loose, symbols = {}, {}, {}
+        noise, is_loose, symbols = dict[str, Array](), dict[str, Array](), dict[str, Array]()
 
         def update(name: str) -> None:
             symbols[name] = np.where(is_loose[name], noise[name], state.symbols[name])

@@ -16,6 +16,7 @@ from dscheck.checker.search.proof.parameterized.inference.separation import Samp
 from dscheck.checker.search.proof.parameterized.logic.solver import TextSolver
 from dscheck.checker.search.proof.parameterized.logic.terms import FALSE
 from dscheck.checker.search.proof.parameterized.samples.instances import find_size
+from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.work import OutOfWork
 
 if TYPE_CHECKING:
@@ -136,7 +137,7 @@ class Induction:
     # -- in small instances
 
     def _list_open(self, levels: int) -> Iterator[tuple[tuple[int, ...], Obligation]]:
-        """Yield the obligations, each with its rank: first the initial states, cheap instances, and new lemmas."""
+        """Yield the obligations with ranks: first the initial states, cheap instances, and new lemmas."""
         for age, invariant in enumerate(reversed(self._list_needed())):
             for step in self._steps:
                 if (done := self._get_progress(invariant, step).levels) < levels:
@@ -161,13 +162,9 @@ class Induction:
     def _refine(self, invariant: Invariant, cti: Counterexample) -> None:
         if invariant in self._goals:
             self.blocker = invariant, cti
-        if cti.step is not self._system.initial:
-            cube = self._separator.separate(cti.list_variants(self._random))
-            if cube is not None:
-                lemma = translate_cube(self._system, self._grammar, cube)
-                if not cti.state.evaluate(lemma.term).all():
-                    self._pool.append(lemma)
-                    return
+        if cti.step is not self._system.initial and (lemma := self._exclude(cti)) is not None:
+            self._pool.append(lemma)
+            return
         after = cti.find_successor()
         refuted = [one for one in self._pool if one is invariant or not after.evaluate(one.term).all()]
         if goal := next((one for one in refuted if one in self._goals), None):
@@ -179,12 +176,19 @@ class Induction:
             if any(one in refuted for one in progress.support):
                 progress.levels, progress.support = 0, []
 
+    def _exclude(self, cti: Counterexample) -> Invariant | None:
+        if (cube := self._separator.separate(cti.list_variants(self._random))) is None:
+            return None
+        try:
+            lemma = translate_cube(self._system, self._grammar, cube)
+        except Unsupported:
+            return None
+        return None if cti.state.evaluate(lemma.term).all() else lemma
+
     def _drop_redundant(self, levels: int) -> None:
         """Drop the inferred lemmas that the others do not need, the longest first."""
         inferred = [one for one in self._list_needed() if one.source]
-        for candidate in sorted(
-            inferred, key=lambda one: -len("".join(one.source.body if one.source else ""))
-        ):
+        for candidate in sorted(inferred, key=lambda one: -len(one.source.expression if one.source else "")):
             needed = self._list_needed()
             rest = [one for one in needed if one is not candidate]
             users = [Obligation(one, step) for one in rest for step in self._steps]

@@ -157,9 +157,9 @@ class Objects:
         """Return the text of a list that begins with the nodes of a sort."""
         for declared in self._world.variables.values():
             value = self._system.state[declared]
-            if declared.is_constant and declared.nodes is None and type(value) is Collection:
-                if value.cls is list and {kind_of(part.value) for part in value.parts} == {nodes}:
-                    return f"self.{declared.name}"
+            is_list = type(value) is Collection and value.cls is list and declared.nodes is None
+            if is_list and {kind_of(part.value) for part in value.parts} == {nodes}:
+                return f"self.{declared.name}"
         return f"self.all({self.show(self._world.find_group(nodes).cls)})"
 
     def _test_group(self, text: str, group: Nodes, others: Sequence[Nodes | None]) -> tuple[str, ...]:
@@ -191,7 +191,7 @@ class Objects:
         for channel in channels:
             related, name = [one for one in channels if issubclass(one.cls, channel.cls)], name_object(0)
             is_base = any(one.cls is not channel.cls for one in related)
-            filters = (f"type({name}) is {self.show(channel.cls)}",) if is_base else ()
+            filters: tuple[str, ...] = (f"type({name}) is {self.show(channel.cls)}",) if is_base else ()
             if channel.source:
                 filters += self._test_group(f"{name}.src", channel.source, [one.source for one in related])
             filters += self._test_group(
@@ -206,40 +206,27 @@ class Objects:
 
     def _list_members(self) -> Iterator[ObjectKind]:
         """Yield the members of the sets and dicts that no parameter can range over."""
-        holders = [(one, "", ()) for root in self.globals for one in self.expand(root)]
+        holders: list[tuple[Expression, str, tuple[Term, ...]]] = [
+            (one, "", ()) for root in self.globals for one in self.expand(root)
+        ]
         for kind in self._list_nodes():
             if not kind.filters:
                 owner = Expression(f"{name_object(0)}_owner", kind.value, "")
                 clause = f"for {owner.text} in self.all({kind.annotation}) "
                 holders += [(one, clause, (kind.variable,)) for one in self.expand(owner, depth=1)]
-        domains = {
-            part.variables[0].sort
-            for values in self._world.domains.values()
-            for part in values.parts[:1]
-            if part.variables
-        }
         for holder, clause, owners in holders:
             if type(holder.value) is not Collection or len(holder.value.parts) != 1 or holder.guards:
                 continue
             [part] = list_keys(holder.value).renamed()
-            if len(part.variables) != 1 or part.variables[0].sort.kind is SortKind.NODE:
-                continue
-            if (
-                part.variables[0].sort not in domains
-                or not part.condition.symbols & self._list_domain_symbols()
-            ):
+            is_listed = len(part.variables) != 1 or part.variables[0].sort.kind is SortKind.NODE
+            if not is_listed and part.condition.symbols.isdisjoint(self._list_domain_symbols()):
                 clauses = f"{clause}for {name_object(0)} in {holder.text}"
-                yield ObjectKind(
-                    holder.word, *part.variables, part.value, exists(owners, part.condition), clauses=clauses
-                )
+                is_member = exists(owners, part.condition)
+                yield ObjectKind(holder.word, part.variables[0], part.value, is_member, clauses=clauses)
 
     def _list_domain_symbols(self) -> set[str]:
-        return {
-            name
-            for values in self._world.domains.values()
-            for part in values.parts
-            for name in part.condition.symbols
-        }
+        parts = (part for values in self._world.domains.values() for part in values.parts)
+        return {name for part in parts for name in part.condition.symbols}
 
     # -- expressions
 

@@ -1,7 +1,7 @@
 """Finds a few atoms that are true together in a CTI, and in no sampled reachable state.
 
-The atoms of a signature are the columns of its rows. They come in *blocks*, one for each subset of its objects,
-so that each atom is evaluated only for the objects that it mentions.
+The atoms of a signature are the columns of its rows. They come in *blocks*, one for each subset of its
+objects, so that each atom is evaluated only for the objects that it mentions.
 """
 
 from __future__ import annotations
@@ -200,7 +200,7 @@ class Separator:
         arrays = [self._evaluate_block(cti, block) for block in self._find_columns(signature).blocks]
         agreed = [~np.bitwise_or.reduce(bits ^ bits[:1], keepdims=True) for bits in arrays]
         needed = self._gather(signature, agreed, where)
-        needed[~are_objects.all(0, keepdims=True)[where]] = 0
+        needed[~np.logical_and.reduce(are_objects, keepdims=True)[where]] = 0
         return self._gather(signature, arrays, where), needed
 
     # -- the search
@@ -216,7 +216,7 @@ class Separator:
         open_rows: dict[tuple[Signature, _Stage], list[Array]] = {}
         for cost in range(1, _MAX_COST + 1):
             while True:
-                candidates = []
+                candidates: list[tuple[float, Cube]] = []
                 for stage, signature in product(stages, signatures):
                     size = cost - stage.penalty - self._count_loops(signature) - (len(signature) == 4)
                     if not 0 <= size <= _MAX_LITERALS:

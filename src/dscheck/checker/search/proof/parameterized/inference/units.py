@@ -76,7 +76,7 @@ def _list_linear(term: Term) -> list[Linear]:
 
 class Units:
     def __init__(self, system: TransitionSystem, terms: Iterable[Term]) -> None:
-        self._sets = UnionFind()
+        self._sets: UnionFind[Hashable] = UnionFind()
         self.constants: dict[int, None] = {0: None}
         """Those that integers are compared with."""
         self.templates: dict[Template, None] = {}

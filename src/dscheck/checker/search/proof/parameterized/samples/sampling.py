@@ -132,7 +132,7 @@ class Sampler:
     def tabulate(self, states: Sequence[Encoded]) -> tuple[Tables, list[Encoded]]:
         """Return the tables of most states, and these states.
 
-        Those with the most messages are left out, since an atom has an axis for each message that it mentions.
+        Those with the most messages are left out, since an atom has an axis for each of its messages.
         """
         decoded = list(map(self.decode, states))
         crowds = [
