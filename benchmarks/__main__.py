@@ -68,6 +68,7 @@ PARTS: Final = {
     "spin": Part(f"explore --one-thread {_only(*_SPACES)}", "spin cc cargo"),
     "spin-large": Part("explore --one-thread --runs 1 --only two_phase_commit-9", "spin cc cargo"),
     "cores": Part("cores"),
+    "proofs": Part("proofs"),
     "naive": Part("naive --time 600"),
     "rewrites": Part("rewrites"),
     "designs": Part("designs"),

@@ -189,7 +189,7 @@ COMMANDS = {
         (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),
     ],
     "sweep": [(1, "sweep lamps.py:Dim --top 1 --workers 1 --into swept")],
-    "proof": [(0, "prove lamps.py:Lamps"), (1, "prove lamps.py:Dim"), (3, "prove pair.py")],
+    "proof": [(0, "prove lamps.py:Lamps"), (1, "prove lamps.py:Dim"), (3, "prove pair.py --no-infer")],
     "mutation": [
         (1, "mutate pair.py --workers 1"),
         (3, "mutate pair.py --only nothing"),

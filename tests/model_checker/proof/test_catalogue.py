@@ -30,7 +30,7 @@ MUTANTS = [mutant for name in NAMES for mutant in load(name).mutants]
 @pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize(("name", "params"), [*subsample(PROVED)], ids=str)
 def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
-    proof = prove(load(name)(**params))
+    proof = prove(load(name)(**params), infer=False)
     assert proof.verdict is Verdict.HOLDS, proof
     assert proof.is_closed
     assert proof.properties == tuple(method.name for method in load(name)(**params).declared("always"))
@@ -47,7 +47,7 @@ def test_no_mutant_is_proved(mutant: Any) -> None:
     if mutant.breaks in properties:
         assert verdict is Verdict.VIOLATED
     if verdict is Verdict.VIOLATED:
-        proof = prove(mutant(**mutant.caught.params), search=1)
+        proof = prove(mutant(**mutant.caught.params), search=1, infer=False)
         assert proof.verdict is not Verdict.HOLDS, proof
 
 
@@ -65,7 +65,7 @@ def test_lemmas_are_true(name: str) -> None:
 
 def test_raft_needs_more_lemmas() -> None:
     """The first CTI is a leader that indexes log entries that it does not have."""
-    proof = prove(load("raft")(nodes=2, terms=1))
+    proof = prove(load("raft")(nodes=2, terms=1), infer=False)
     assert (proof.verdict, proof.stop) == (Verdict.UNDECIDED, "gap")
     assert proof.cti is not None
     assert proof.cti.finding.failure is not None

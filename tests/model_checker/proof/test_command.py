@@ -13,7 +13,7 @@ from support.command import dscheck, popen
 
 @pytest.mark.slow
 def test_a_proof_exits_with_0() -> None:
-    done = dscheck("prove", "two_phase_commit", "--nodes", 2)
+    done = dscheck("prove", "two_phase_commit", "--nodes", 2, "--no-infer")
     assert done.exit_code == 0
     assert done.output.startswith(
         "TwoPhaseCommit is proved by induction: consistent holds in every state\n  nodes 2\n"
@@ -29,7 +29,7 @@ def test_a_mutant_exits_with_1() -> None:
 @pytest.mark.slow
 def test_writes_json_and_html(tmp_path: Path) -> None:
     data, page = tmp_path / "proof.json", tmp_path / "proof.html"
-    done = dscheck("prove", "raft", "--nodes", 2, "--terms", 1, "--json", data, "--html", page)
+    done = dscheck("prove", "raft", "--nodes", 2, "--terms", 1, "--no-infer", "--json", data, "--html", page)
     assert done.exit_code == 3
     assert json.loads(data.read_text())["stop"] == "gap"
     assert "is not proved" in page.read_text()

@@ -1,4 +1,4 @@
-"""`prove` on small models, one feature at a time."""
+"""`prove` without inference, on small models, one feature at a time."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import re
 from array import array
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import pytest
@@ -26,7 +27,6 @@ from dscheck import (
     choose,
     every_step,
     lemma,
-    prove,
     receive,
     refines,
     require,
@@ -35,6 +35,8 @@ from dscheck import (
     volatile,
 )
 from dscheck.checker.search.proof import domains
+
+prove = partial(dscheck.prove, infer=False)
 
 
 class Pair(Model):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from functools import partial
 from xml.etree import ElementTree
 
 import pytest
@@ -115,7 +116,7 @@ def list_passed(result):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("check", [explore, prove])
+@pytest.mark.parametrize("check", [explore, partial(prove, infer=False)])
 def test_nothing_holds_without_an_account(check):
     result = check(Duel(), properties=["natural"])
     assert result

@@ -1,5 +1,6 @@
 """If the user's limit ends an audit, the result says so."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -84,7 +85,9 @@ def test_a_changed_global_is_undecided_if_the_limit_ends_its_audit(slow_down):
     assert "whether the changes to features matter" in result.account.obstacle
 
 
-@pytest.mark.parametrize("check", [explore, pytest.param(prove, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "check", [explore, pytest.param(partial(prove, infer=False), marks=pytest.mark.slow)]
+)
 def test_a_strict_check_is_undecided_if_the_limit_ends_its_audit(check, slow_down):
     assert check(Toggle(), time=HOUR, strict=True).verdict is Verdict.HOLDS
     slow_down("audit")

@@ -230,7 +230,7 @@ def test_asymmetric_filter_ends_the_reduction(monkeypatch: pytest.MonkeyPatch) -
 @pytest.mark.slow
 def test_proof_covers_the_members_that_a_filter_skips() -> None:
     assert prove(Ballots()).verdict is Verdict.HOLDS
-    assert prove(type("WithoutLemma", (Ballots,), {"once": None})()).stop == "gap"
+    assert prove(type("WithoutLemma", (Ballots,), {"once": None})(), infer=False).stop == "gap"
 
 
 class Digits(Model):

@@ -169,9 +169,9 @@ def test_the_setup_uses_up_the_time_limit() -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("slow_setup")
-@pytest.mark.parametrize("command", ["explore", "prove"])
+@pytest.mark.parametrize("command", [["explore"], ["prove", "--no-infer"]])
 def test_the_cost_of_a_command_includes_the_setup(command):
-    done = CliRunner().invoke(main, [command, "peterson", "--json", "-"])
+    done = CliRunner().invoke(main, [*command, "peterson", "--json", "-"])
     assert json.loads(done.stdout)["cost"]["seconds"] // HOUR == 1
 
 

@@ -22,7 +22,7 @@ DIAGRAMS = ("html", "svg", "mermaid", "dot")
 OPTIONS = {
     BROKEN: ("json", "sarif", "junit", *DIAGRAMS),
     "graph two_phase_commit --nodes 1": ("svg", "dot", "graphml"),
-    "prove two_phase_commit --nodes 1": ("json", "html"),
+    "prove two_phase_commit --nodes 1": ("json", "html", "certificate"),
     "mutate single_copy_register --only on_put_done --workers 1": ("json", "html"),
     "sweep two_phase_commit --nodes 1 --jobs 1": ("json",),
     "matrix sqlite --times 1 --isolation deferred": ("json", "html"),

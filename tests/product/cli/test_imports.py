@@ -59,7 +59,7 @@ OPTIONAL = (
         ("convert run.jsonl run.edn", (*HEAVY[1:], *MODELS, *FAULTS, "dscheck.consistency")),
         ("matrix --help", MODELS),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
-        ("prove voting --nodes 2", ("numpy", "networkx", *HISTORIES)),
+        ("prove voting --nodes 2 --no-infer", ("numpy", "networkx", *HISTORIES)),
         ("verify run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, *FAULTS, "asyncio")),
         ("stats run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, *FAULTS, "dscheck.consistency")),
     ],

@@ -93,7 +93,7 @@ def test_no_other_code_makes_the_verdict_holds():
     "run",
     [
         lambda: explore("peterson"),
-        lambda: prove("peterson"),
+        lambda: prove("peterson", infer=False),
         lambda: verify([(0, "write", 1, None), (0, "read", None, 1)]),
     ],
     ids=["explore", "prove", "verify"],

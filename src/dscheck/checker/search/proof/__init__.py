@@ -1,11 +1,14 @@
-"""Inductive invariant checking (k-induction and Houdini) with Z3.
+"""Proofs of invariants by induction, with Z3.
+
+parameterized/ infers lemmas, and covers all sizes. The files here prove the user's lemmas at one size.
 
 The base case searches the first states. The inductive step shows that every step from any state that
-satisfies the invariants, reachable or not, preserves them. A @bound restricts both. Python source is never
+satisfies the invariants, reachable or not, preserves them. A @bound restricts both. Python source is not
 translated: Z3 gets only footprints, as a search does, so both have the same semantics.
 
     prove.py              the entry point, which runs the phases
     bounded_search.py     the base case
+    further_searches.py   the searches after a failed proof for all sizes
     domains.py            the values that the inductive step considers
     induction.py          the inductive step
     known_footprints.py   learns what the model's methods read and write
@@ -14,6 +17,7 @@ translated: Z3 gets only footprints, as a search does, so both have the same sem
     solving.py            the calls of Z3
     trace.py              decodes a counterexample to induction (CTI)
     proof.py              `Proof`, and its report
+    inference_report.py   the parts of that about parameterized/
 
 Terms:
 

@@ -1,4 +1,4 @@
-"""The searches that follow a failed proof for all sizes: a longer one, and short ones at larger sizes."""
+"""The searches that follow a failed proof for all sizes: a longer one, and walks at larger sizes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from dscheck.checker.search.result import Result
 
 LONG_SEARCH_STATES: Final = 5_000_000
-_LARGER_STATES: Final = 300_000
+_LARGER_WALKS: Final = 2_000
 _GROWTH: Final = (1, 2, 4)
 _MAX_NODES: Final = 12
 _MAX_INITIAL_STATES: Final = 200
@@ -65,7 +65,7 @@ def search_larger_sizes(
             options.append(changes)
     for changes in options:
         larger = DeferredModel(type(model), {**model.params, **changes})
-        limits = {"states": _LARGER_STATES, "time": seconds / len(options), "memory": memory}
+        limits = {"walks": _LARGER_WALKS, "time": seconds / len(options), "memory": memory}
         try:
             finding = search_invariants(larger, properties, workers=1, **limits).finding
         except Exception:  # as in `_count_added_nodes`

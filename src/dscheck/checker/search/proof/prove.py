@@ -1,6 +1,6 @@
-"""`prove`: checks that the invariants of a model are inductive, with optional k-induction and Houdini.
+"""`prove`: proves the invariants of a model. docs/design/proofs.md has the order of its phases.
 
-Either phase is repeated with fewer invariants if one fails that may be dropped:
+The base case and the inductive step are repeated with fewer invariants if one fails that may be dropped:
 
 * With `houdini=True`, any @lemma. So the user can offer guesses, and the proof keeps those that are inductive
   together.
@@ -70,7 +70,7 @@ _QUERIES_PER_STATE: Final = 5
 A method that reads whole containers has one footprint for each combination of their values, reachable or not,
 and each costs a call. That can take minutes for a model with a few hundred states.
 """
-_INFERENCE_SECONDS: Final = 25
+INFERENCE_SECONDS: Final = 25
 _SIZED_INFERENCE_SECONDS: Final = 10
 """These two limit work, and not time: as much as a typical machine does in so many seconds."""
 _LONG_SEARCH_SECONDS: Final = 20
@@ -224,9 +224,10 @@ class _Prover:
         self._has_searched_all = self._audit_complete_search()
         if self._has_searched_all and (violation := self._search_open_orders()):
             return violation
-        has_exact_search = self._has_searched_all and not self._system.dict_order_audit.open_labels
         if may_infer and self._properties and (outcome := self._infer()):
             return outcome
+        has_open_orders = self._long_search is None and self._system.dict_order_audit.open_labels
+        has_exact_search = self._has_searched_all and not has_open_orders
         try:
             cti = self._check_inductive_step()
         except ProofAborted:  # the search may still serve as the proof
@@ -263,7 +264,7 @@ class _Prover:
         return inference
 
     def _try_all_sizes(self) -> bool:
-        self._inference = self._infer_proof(self._find_share(_INFERENCE_SECONDS, 0.25))
+        self._inference = self._infer_proof(self._find_share(INFERENCE_SECONDS, 0.25))
         return self._inference.is_proved
 
     def _infer(self) -> Callable[[], Proof] | None:
@@ -276,6 +277,8 @@ class _Prover:
         assert inference is not None
         if not self._has_searched_all and (violation := self._search_longer()):
             return violation
+        if not self._properties:
+            return None
         if inference.violation is None:
             hint = inference.blocker.parameters if inference.blocker else {}
             seconds = self._find_share(_LARGER_SIZES_SECONDS, 0.05)
@@ -299,8 +302,10 @@ class _Prover:
             memory=self._request.memory,
             strict=self._request.strict,
         )
-        if result.finding is not None:
-            return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
+        if (finding := result.finding) is not None:
+            if self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
+                return self._search_longer() if self._properties else None
+            return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
         is_complete = result.verdict is Verdict.HOLDS and not result.is_partial
         if is_complete and result.depth and further_searches.is_conclusive(result, self._model):
             self._has_searched_all, self._long_search = True, BaseCaseStats(result.states, result.depth, True)
@@ -518,8 +523,10 @@ class _Prover:
         left_out = [omission] if names else []
         for name, reason in self._failed.items():
             left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
-        unaudited = tuple(find_unaudited(self._system)) if self._request.strict and self._is_prepared else ()
         inferred = self._get_inferred()
+        # The translation accepts no hidden state, and covers every order of a set or dict.
+        needs_audits = self._is_prepared and inferred is None
+        unaudited = tuple(find_unaudited(self._system)) if self._request.strict and needs_audits else ()
         checked = self._counters.checked if inferred is None else inferred.rules
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", checked)) if states else (),
@@ -532,7 +539,7 @@ class _Prover:
                 *describe_zero_budgets(self._model),
                 *describe_simplifications(self._model).assumptions,
                 *(one.text for one in review_service_uses(self._model) if not one.is_warning),
-                *(self._system.list_assumptions() if self._is_prepared else ()),
+                *(self._system.list_assumptions() if needs_audits else ()),
             ),
         )
 

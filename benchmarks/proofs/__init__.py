@@ -1,0 +1,1 @@
+"""Proofs for all sizes: `python -m benchmarks.proofs`."""

@@ -1,0 +1,1 @@
+"""Protocols whose proof for all sizes needs lemmas that are not inferred."""
