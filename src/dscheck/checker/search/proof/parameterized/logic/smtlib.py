@@ -6,7 +6,7 @@ so a script that is unsatisfiable has no model of any size:
 
     index       injective, and below the number of nodes
     majority    all members of some quorum, and any two quorums intersect (Padon et al., 2017)
-    pick        a witness, if there is one
+    pick        a witness
     sum         see sums.py
 """
 
@@ -217,8 +217,7 @@ class Script:
         name = self._declare(f"{term.op}{term.number}", [one.sort for one in free], term.sort)
         result = format_call(name, map(self.write, free))
         if term.op is Op.PICK:
-            is_witness = self.write_instance(body, {bound: result})
-            self._add_axiom(term, f"(=> (exists ({parameter}) {text}) {is_witness})")
+            self._add_axiom(term, self.write_instance(body, {bound: result}))
         else:
             self.sums.append(term)
         return result

@@ -68,7 +68,7 @@ class Op(StrEnum):
     """Whether a subset has a node."""
     EXISTS = "exists"
     PICK = "pick"
-    """A value of the variable that satisfies the body, if there is one. It must not matter which."""
+    """A value of the variable that satisfies the body. There must be one, and it must not matter which."""
     SUM = "sum"
     MAJORITY = "majority"
 

@@ -267,7 +267,7 @@ def _fold_extreme(run: Interpreter, ranked: Collection, beats: Callable[[Value, 
         is_present, value = exists(part.variables, part.condition), part.value.values[1]
         if part.variables:
             unbeaten = _select_unbeaten(run, Collection(list, [part]), beats).parts
-            value = pick(*unbeaten[0]).values[1] if unbeaten else NOTHING
+            value = pick(*unbeaten[0], is_present).values[1] if unbeaten else NOTHING
         with run.under(both(is_present, has_best)):
             is_better = FALSE if run.path is FALSE else beats(value, best)
         best = choice(both(is_present, either(neg(has_best), is_better)), value, best)

@@ -218,7 +218,7 @@ def find_least(variables: Sequence[Term], condition: Term) -> Term:
     one, other = variables[0], variable(variables[0].sort)
     is_earlier = lt(other, one) if one.sort is INT else lt(index(other), index(one))
     has_earlier = exists([other], both(substitute(condition, {one: other}), is_earlier))
-    least: Term = pick([one], both(condition, neg(has_earlier)), one)
+    least: Term = pick([one], both(condition, neg(has_earlier)), one, exists([one], condition))
     return least
 
 

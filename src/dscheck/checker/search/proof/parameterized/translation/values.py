@@ -34,6 +34,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     either,
     eq,
     exists,
+    implies,
     ite,
     neg,
     solve,
@@ -334,13 +335,16 @@ def list_key_variables(key: Value) -> list[Term]:
     return [key] if type(key) is Term and key.op is Op.VARIABLE else []
 
 
-def pick(variables: Sequence[Term], condition: Term, value: Value) -> Value:
-    """Return a value for some solution of a condition. All solutions must give the same."""
+def pick(variables: Sequence[Term], condition: Term, value: Value, has_solution: Term) -> Value:
+    """Return a value for some solution of a condition. All solutions must give the same.
+
+    The caller knows that there is one whenever `has_solution` holds, as a finite set has a least member.
+    """
     for position, one in enumerate(variables):
         later = variables[position + 1 :]
         solution = solve(one, condition)
         if solution is None or not solution.free.isdisjoint(later):
-            solution = bind(Op.PICK, one, exists(later, condition))
+            solution = bind(Op.PICK, one, implies(has_solution, exists(later, condition)))
         condition, value = substitute(condition, {one: solution}), put(value, {one: solution})
     return value
 
