@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from dscheck.checker.rules.faults import heal
 from dscheck.checker.search.proof.parameterized.logic.terms import Term, in_order
 from dscheck.checker.search.proof.parameterized.samples.states import (
     Mismatch,
@@ -59,12 +60,17 @@ def _list_successors(
 
 
 def compare_steps(sampler: Sampler, state: Encoded | None) -> Comparison:
-    """Compare the successors of a state, or for None the initial states. Raises Mismatch."""
+    """Compare the successors of a state, or for None the initial states. Raises Mismatch.
+
+    The translation has no partitions, so `heal` changes nothing that it knows of.
+    """
     system, rules = sampler.system, sampler.rules
+    found: list[tuple[int | None, Encoded | None]]
     if state is None:
         steps, state, found = [system.initial], rules.initial[0], [(None, one) for one in rules.initial]
     else:
-        steps, found = system.steps, list(sampler.list_successors(state, sampler.list_steps(state)))
+        trees = [tree for tree in sampler.list_steps(state) if rules.instances[tree].source is not heal]
+        steps, found = system.steps, list(sampler.list_successors(state, trees))
     before = sampler.decode(state)
     real = [(tree, sampler.decode(after)) for tree, after in found if after is not None]
     ints = [number for _, after in real for number in list_ints(after.values())]

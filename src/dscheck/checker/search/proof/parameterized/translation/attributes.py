@@ -52,7 +52,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     Site,
     Transient,
     Value,
-    equal,
     find_whole_sort,
     is_subset,
     list_keys,
@@ -64,6 +63,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     require_hashable,
     select,
     strip_counter,
+    walk,
 )
 from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable
 
@@ -115,13 +115,17 @@ def get_attribute(run: Interpreter, owner: Value, name: str) -> Value:
             return run.fail()
         case Super():
             bases = find_class(run, owner.owner).__mro__
+            if owner.cls not in bases:
+                raise Unsupported("`super` in a class method")
             return _get_from_class(run, bases[bases.index(owner.cls) + 1 :], owner.owner, name)
         case Record():
             return _get_from_record(run, owner, name)
         case Reference() | Collection() | str() if not isinstance(owner, Enum):
+            if not inspect.isroutine(getattr(find_class(run, owner), name, None)):
+                raise Unsupported(f"the attribute `{name}` of a text or a container")
             return Bound(name, owner)
         case ModuleType():
-            return lift(vars(owner).get(name, _MISSING)) if name in vars(owner) else run.fail()
+            return lift(vars(owner)[name]) if name in vars(owner) else run.fail()
         case type():
             return _get_of_class(run, owner, name)
         case Enum():
@@ -250,24 +254,33 @@ def get_slice(run: Interpreter, holder: Value, start: Value, stop: Value, step: 
     if holder is None:
         return run.fail()
     if type(holder) is str:
-        return holder[slice(lower(start), lower(stop), lower(step))]
+        return holder[_lower_slice(start, stop, step)]
     items = _open_sequence(run, holder)
     if items.cls is range:
         raise Unsupported("a slice of a range")
     sort, limits = find_whole_sort(items), [strip_counter(start), strip_counter(stop)]
     if sort is None or step is not None or not all(one is None or is_number(one) for one in limits):
-        if lower(step) == 0:
-            return run.fail()
-        values = items.list_items()[slice(*map(lower, limits), lower(step))]
+        values = items.list_items()[_lower_slice(start, stop, step)]
         return make_sequence(run, items.cls, make_listed(list, values))
-    assert sort.count is not None
-    low = ZERO if start is None else as_int(limits[0])
-    high = sort.count if stop is None else as_int(limits[1])
-    low, high = (
-        ite(lt(one, ZERO), add(sort.count, one), one) if one is not sort.count else one for one in (low, high)
-    )
-    is_within = lambda node: both(le(low, index(node)), TRUE if stop is None else lt(index(node), high))  # noqa: E731
+    count = sort.count
+    assert count is not None
+
+    def find_position(limit: Term) -> Term:
+        limit = as_int(limit)
+        return limit if limit is count else ite(lt(limit, ZERO), add(count, limit), limit)
+
+    def is_within(node: Term) -> Term:
+        is_after_start = TRUE if start is None else le(find_position(limits[0]), index(node))
+        return both(is_after_start, TRUE if stop is None else lt(index(node), find_position(limits[1])))
+
     return make_sequence(run, items.cls, select(items, is_within))
+
+
+def _lower_slice(*limits: Value) -> slice:
+    start, stop, step = lowered = [lower(strip_counter(one)) for one in limits]
+    if step == 0 or not all(one is None or isinstance(one, int) for one in lowered):
+        raise Unsupported("a slice with these limits")
+    return slice(start, stop, step)
 
 
 # -- writing
@@ -297,14 +310,12 @@ def assign_variable(
     run: Interpreter, variable: StateVariable, selector: tuple[Value, ...], value: Value
 ) -> None:
     """Assign a variable, or an entry of a table."""
-    if type(value) is Reference and value.root is variable and len(value.selector) == len(selector):
-        run.peek(value)  # the reference must still be valid
-        if equal(make_tuple(*value.selector), make_tuple(*selector)) is TRUE:  # as after `|=`
-            return
+    if run.is_held_at(value, variable, selector):
+        return
     declaration = variable.declaration
     if isinstance(declaration, TableVariable) and len(selector) > (variable.nodes is not None):
         declaration = declaration.entries
-    if type(value) is Record and value.cls is Each:
+    if type(value) is Record and value.cls is Each and isinstance(declaration, TableVariable):
         held = fill_table(variable, run.resolve(value.values[0]))
     else:
         held = run.take(strip_counter(value) if variable.is_counter else value, variable)
@@ -315,14 +326,15 @@ def assign_variable(
 
 
 def fill_table(variable: StateVariable, entry: Value) -> Collection:
-    if variable.keys is None:
-        raise Unsupported("each(...) for a variable that is no table")
+    assert variable.keys is not None
     return map_items(variable.keys, lambda key: make_tuple(key, strip_counter(entry)), dict)
 
 
 def coerce(run: Interpreter, variable: StateVariable, declaration: Variable | None, value: Value) -> Value:
     """Return what a variable or an entry holds after an assignment, as `Variable.coerce` does."""
     cls = value.cls if type(value) is Collection else None
+    if not variable.is_counter:
+        _require_value(value, may_be_model=variable.is_constant)
     if isinstance(declaration, TableVariable) and cls is dict:
         return _coerce_table(run, variable, declaration, value)
     if isinstance(declaration, SetVariable) and cls in SETS:
@@ -335,6 +347,12 @@ def coerce(run: Interpreter, variable: StateVariable, declaration: Variable | No
     return (
         run.fail() if is_container and not (isinstance(declaration, DictVariable) and cls is dict) else value
     )
+
+
+def _require_value(value: Value, *, may_be_model: bool) -> None:
+    for one in walk(value):
+        if (type(one) is Record and one.cls in (Counter, Each)) or (one is MODEL and not may_be_model):
+            raise Unsupported("a counter, each(...) or the model as the value of a variable")
 
 
 def _coerce_table(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from enum import Enum, EnumType, Flag
 from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType, UnionType
 from typing import Any, Final, NewType
@@ -12,6 +13,7 @@ from dscheck.checker.rules.compiler.objects import KINDS, is_plain_enum, list_fi
 from dscheck.checker.search.proof.parameterized.logic.terms import BOOL, INT, Op, Term, constant
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
+    SEQUENCES,
     Collection,
     Record,
     Value,
@@ -29,7 +31,7 @@ _MAX_INT: Final = 2**24
 
 def list_record_fields(cls: Any) -> tuple[str, ...] | None:
     """Return the fields of a class of immutable records without special methods; None for any other class."""
-    if not isinstance(cls, type) or (fields := list_fields(cls)) is None:
+    if (fields := list_fields(cls) if issubclass(type(cls), type) else None) is None:
         return None
     is_frozen = issubclass(cls, tuple) or vars(cls)["__dataclass_params__"].frozen
     return fields if is_frozen and not hasattr(cls, "__getattr__") else None
@@ -59,7 +61,8 @@ def lift(value: Any) -> Value:
 def _is_plain_class(cls: type) -> bool:
     """Return whether it is compared by identity, and true."""
     special = ("__eq__", "__hash__", "__bool__", "__len__", "__instancecheck__", "__subclasscheck__")
-    metaclasses = [one for one in type(cls).__mro__ if one.__module__ not in ("builtins", "abc", "enum")]
+    bases = inspect.getmro(type(cls))
+    metaclasses = [one for one in bases if one.__module__ not in ("builtins", "abc", "enum")]
     return not any(name in vars(one) for one in metaclasses for name in special)
 
 
@@ -80,9 +83,24 @@ def lower(value: Value) -> Any:
         case Term(op=Op.CONSTANT) if value.sort in (INT, BOOL):
             return value.data
         case Record() if value.cls is tuple:
-            return tuple(map(lower, value.values))
+            return tuple(map(_lower_item, value.values))
         case Collection() if value.cls in (list, tuple) and value.is_definite:
-            return value.cls(map(lower, value.list_items()))
+            return value.cls(map(_lower_item, value.list_items()))
     if is_constant(value) and (isinstance(value, NoneType | str) or isinstance(type(value), EnumType)):
         return value
+    if type(value) is Collection and value.cls not in SEQUENCES:
+        raise Unsupported("this operation on a set or a dict")
     raise Unsupported("this operation on a value that depends on the state or on a free parameter")
+
+
+def _lower_item(value: Value) -> Any:
+    """A result that has the item would have a copy, which misses the later changes of a list."""
+    if type(item := lower(value)) is list:
+        raise Unsupported("this operation on nested lists")
+    return item
+
+
+def lower_count(value: Value) -> int:
+    if type(count := lower(value)) is not int or count < 0:
+        raise Unsupported(f"{count!r} as a number of items")
+    return count

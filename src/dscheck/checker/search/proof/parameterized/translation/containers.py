@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, Final
 
@@ -34,7 +35,9 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     Collection,
     Part,
     Reference,
+    Transient,
     Value,
+    cases,
     choice,
     contains,
     equal,
@@ -43,12 +46,14 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     is_subset,
     list_key_variables,
     list_keys,
+    list_part_values,
     look_up,
     make_listed,
     make_tuple,
     map_items,
     merge,
     require_hashable,
+    require_one_type,
     select,
     some,
     strip_counter,
@@ -101,10 +106,11 @@ def concatenate(sequences: Sequence[Collection]) -> Collection:
 def build_dict(entries: Collection) -> Collection:
     """Return the dict with some pairs of a key and a value."""
     parts = list(entries.renamed())
-    for first, second in () if entries.is_ordered else combinations(parts, 2):
-        is_same_key = equal(first.value.values[0], second.value.values[0])
-        if both(first.condition, second.condition, is_same_key) is not FALSE:
-            raise Unsupported(ORDER_MATTERS)
+    if not entries.is_ordered:
+        for first, second in combinations(parts, 2):
+            is_same_key = equal(first.value.values[0], second.value.values[0])
+            if both(first.condition, second.condition, is_same_key) is not FALSE:
+                raise Unsupported(ORDER_MATTERS)
     result = Collection(dict, ())
     for part in parts:
         result = _put_entry(result, Scope(part.variables, part.condition), *part.value.values)
@@ -113,11 +119,12 @@ def build_dict(entries: Collection) -> Collection:
 
 def _put_entry(old: Collection, scope: Scope, key: Value, value: Value) -> Collection:
     require_hashable(key)
+    require_one_type([key, *list_part_values(list_keys(old))])
     key, value = scope.put(key), scope.put(value)
     kept = tuple(one for one in scope.variables if one in list_key_variables(key))
     others = [one for one in scope.variables if one not in kept]
     if not (find_free(key) | find_free(value)).isdisjoint(others):
-        raise Unsupported(ORDER_MATTERS)
+        raise Unsupported("a dict whose keys are computed from the items of a loop")
     remaining = select(old, lambda entry: neg(scope.close(equal(entry.values[0], key))))
     added = Part(kept, exists(others, scope.condition), make_tuple(key, value))
     return Collection(dict, [*remaining.parts, added])
@@ -129,9 +136,10 @@ def combine(run: Interpreter, op: str, left: Value, right: Value) -> Value:
         raise Unsupported("this operation on a generator")
     one, other = run.open(left), run.open(right)
     if one.cls in SETS and other.cls in SETS and op in _SET_OPERATIONS:
-        if type(left) is View and left.is_network:
+        if any(type(each) is View and each.is_network for each in (left, right)):
             raise Unsupported("this operation on the messages in flight; write set(...) around them")
-        return run.create(Collection(one.cls, _SET_OPERATIONS[op](one, other)))
+        cls = set if type(right) is View else one.cls
+        return run.create(Collection(cls, _SET_OPERATIONS[op](one, other)))
     if View not in (type(left), type(right)) and one.cls is other.cls:
         if one.cls in (list, tuple) and op == "Add":
             return make_sequence(run, one.cls, concatenate([one, other]))
@@ -141,6 +149,7 @@ def combine(run: Interpreter, op: str, left: Value, right: Value) -> Value:
 
 
 def update_dict(old: Collection, new: Collection) -> Collection:
+    require_one_type(list_part_values(list_keys(old), list_keys(new)))
     return Collection(dict, select(old, lambda entry: neg(contains(new, entry.values[0]))).parts + new.parts)
 
 
@@ -148,9 +157,14 @@ def _subtract(left: Collection, right: Collection) -> list[Part]:
     return select(left, lambda one: neg(contains(right, one))).parts
 
 
+def _intersect(left: Collection, right: Collection) -> list[Part]:
+    require_one_type(list_part_values(left, right))
+    return select(left, lambda one: contains(right, one)).parts
+
+
 _SET_OPERATIONS: Final[dict[str, Callable[[Collection, Collection], list[Part]]]] = {
     "BitOr": lambda left, right: left.parts + right.parts,
-    "BitAnd": lambda left, right: select(left, lambda one: contains(right, one)).parts,
+    "BitAnd": _intersect,
     "Sub": _subtract,
     "BitXor": lambda left, right: _subtract(left, right) + _subtract(right, left),
 }
@@ -178,7 +192,7 @@ def _extend(run: Interpreter, target: Reference, items: Collection, *member: Val
         if old.cls is set:
             return Collection(set, [*old.parts, *map(_drop_unused_variables, added)])
         is_ordered = (items.is_ordered or items.is_definite) and not run.unordered_loops
-        may_repeat = items.may_repeat or run.repeating_loops > 0
+        may_repeat = items.may_repeat or run.is_repeating
         return concatenate([old, Collection(list, added, is_ordered=is_ordered, may_repeat=may_repeat)])
 
     check_members(run, target.root, items)
@@ -217,6 +231,8 @@ def set_item(run: Interpreter, target: Value, key: Value, value: Value) -> None:
         run.peek(target)  # the reference must still be valid
         run.assign_variable(root, (*target.selector, key), value)
         return
+    if run.is_held_at(value, root, (*target.selector, key)):
+        return
     held = run.take(value, root, root.depth if type(root) is Cell else -1)
     run.change(target, Mode.ASSIGN, lambda old, scope: _put_entry(old, scope, key, held), key, value=held)
 
@@ -251,24 +267,42 @@ def _clear(run: Interpreter, target: Reference) -> None:
     _remove(run, target, lambda *_: TRUE)
 
 
+@contextmanager
+def _consuming(run: Interpreter, target: Reference, iterable: Value) -> Iterator[None]:
+    """Python changes the target after each item, so an iterator that reads it would see those changes."""
+    start = len(run.log)
+    yield
+    is_lazy = any(isinstance(one, Transient) for _, one in cases(iterable))
+    if is_lazy and any(access.root is target.root for access in run.log[start:]):
+        raise Unsupported("a generator that reads the container that it fills or empties; write a list")
+
+
+def _list_argument(run: Interpreter, target: Reference, iterable: Value) -> Collection:
+    with _consuming(run, target, iterable):
+        return _list_members(run, iterable)
+
+
 def _update_set(run: Interpreter, target: Reference, iterable: Value) -> None:
-    _extend(run, target, _list_members(run, iterable))
+    _extend(run, target, _list_argument(run, target, iterable))
 
 
 def _subtract_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
-    members = _list_members(run, iterable)
+    members = _list_argument(run, target, iterable)
     _remove(run, target, lambda item, scope: contains(scope.put(members), item))
 
 
 def _intersect_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
-    members = _list_members(run, iterable)
+    members = _list_argument(run, target, iterable)
+    require_one_type(list_part_values(run.peek(target), members))
     _remove(run, target, lambda item, scope: neg(contains(scope.put(members), item)))
 
 
 def _extend_list(run: Interpreter, target: Reference, iterable: Value) -> None:
     if type(cell := target.root) is not Cell:
         raise Unsupported("a list in the state")
-    _extend(run, target, map_items(run.iterate(iterable), lambda item: run.take(item, cell, cell.depth)))
+    with _consuming(run, target, iterable):
+        items = run.iterate(iterable)
+    _extend(run, target, map_items(items, lambda item: run.take(item, cell, cell.depth)))
 
 
 def _append(run: Interpreter, target: Reference, item: Value) -> None:
@@ -306,8 +340,6 @@ def _set_default(run: Interpreter, target: Reference, key: Value, default: Value
 def _get(run: Interpreter, holder: Value, key: Value, default: Value = None) -> Value:
     require_hashable(key := strip_counter(key))
     is_present, value = look_up(run.open(holder, key), key)
-    if find_table_keys(holder) is not None:
-        run.fail(neg(is_present))
     return choice(is_present, value, default)
 
 

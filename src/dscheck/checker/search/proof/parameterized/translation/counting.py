@@ -61,7 +61,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     kind_of,
     list_key_variables,
     put,
-    walk,
+    require_one_type,
 )
 from dscheck.checker.search.proof.parameterized.translation.world import World
 from dscheck.checker.search.proof.parameterized.work import Work
@@ -74,9 +74,7 @@ def list_distinct(collection: Collection) -> Collection:
     if collection.cls not in SETS:
         return collection
     members = [value for part in collection.parts for _, value in cases(part.value)]
-    sorts = {one.sort for value in members for one in walk(value) if type(one) is Term}
-    if {INT, BOOL} <= sorts and mixes_numbers(members):
-        raise Unsupported("a set with both ints and bools")
+    require_one_type(members)
     is_distinct = [set(part.variables) <= set(list_key_variables(part.value)) for part in collection.parts]
     if len(is_distinct) == 1 and all(is_distinct):
         return Collection(list, collection.parts)
@@ -92,16 +90,6 @@ def list_distinct(collection: Collection) -> Collection:
 
 def _are_few(collection: Collection) -> bool:
     return not any(part.variables for part in collection.parts)
-
-
-def mixes_numbers(values: list[Value]) -> bool:
-    """Return whether two values have an int and a bool at the same position."""
-    options = [one for value in values for _, one in cases(value)]
-    if {INT, BOOL} <= {one.sort for one in options if type(one) is Term}:
-        return True
-    records = [one.values for one in options if type(one) is Record]
-    positions = range(max(map(len, records), default=0))
-    return any(mixes_numbers([fields[at] for fields in records if at < len(fields)]) for at in positions)
 
 
 def _list_by_kind(collection: Collection, members: list[Value]) -> Collection:

@@ -34,6 +34,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     MUTABLE,
     NOTHING,
     Collection,
+    Marker,
     Record,
     Reference,
     Transient,
@@ -43,6 +44,8 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     choice,
     equal,
     find_free,
+    list_keys,
+    list_part_values,
     look_up,
     make_tuple,
     map_cases,
@@ -50,11 +53,13 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     match_variables,
     merge,
     put,
+    require_one_type,
+    restrict,
 )
 from dscheck.checker.search.proof.parameterized.translation.world import StateVariable
 
 ORDER_MATTERS: Final = "a loop whose result may depend on the order of its items"
-_SHARED: Final = "a container with two holders; store a copy"
+_SHARED: Final = "a container that a variable would share with another holder; store a copy"
 GUARD: Final = "guard"
 """The root that `require` and `choose` write to, in the log."""
 
@@ -148,8 +153,8 @@ class Execution:
         self.log: list[Access] = []
         self.unordered_loops = 0
         """The number of enclosing loops whose iterations do not run in their true order."""
-        self.repeating_loops = 0
-        """The number of those whose items `may_repeat`."""
+        self.is_repeating = False
+        """Whether the items of one of those `may_repeat`."""
         self.lazy_depth = 0
         """The number of enclosing generators, whose reads of locals are logged too."""
         self._passed = TRUE
@@ -200,6 +205,8 @@ class Execution:
         value = self._find(root, selector)
         if not (type(value) is Collection and value.cls in MUTABLE and not value.is_borrowed):
             self.log.append(Access(Mode.READ, root, selector))
+        elif type(root) is StateVariable and root.declaration and root.declaration.holds_value:
+            self.log.append(Access(Mode.READ, root, (*selector, IDENTITY)))
         return self._expose(value, root, selector)
 
     def _find(self, root: Hashable, selector: tuple[Value, ...]) -> Value:
@@ -229,7 +236,13 @@ class Execution:
         if type(value) is not Reference:
             return value
         self.log.append(Access(Mode.READ, value.root, (*value.selector, *member)))
+        self._check_member(value, member)
         return self.peek(value)
+
+    def _check_member(self, reference: Reference, member: Sequence[Value]) -> None:
+        """dscheck rejects a variable whose members are equal but of different types, even in a lookup."""
+        if member and type(reference.root) is StateVariable:
+            require_one_type([*member, *list_part_values(list_keys(self.peek(reference)))])
 
     def peek(self, reference: Reference) -> Collection:
         """As `open`, but without a note in the log."""
@@ -255,6 +268,17 @@ class Execution:
             is_replaced = access.mode in (Mode.ASSIGN, Mode.REMOVE) and access.root is root
             if is_replaced and len(access.selector) <= len(reference.selector):
                 raise Unsupported("a use of a container after its variable or entry was assigned another")
+
+    def is_held_at(self, value: Value, root: Hashable, selector: tuple[Value, ...]) -> bool:
+        """Return whether a value is the container that a place already holds, as after `|=`."""
+        for condition, one in cases(value):
+            if type(one) is not Reference or one.root is not root or len(one.selector) != len(selector):
+                return False
+            is_same = equal(make_tuple(*one.selector), make_tuple(*selector))
+            if implies(both(self.path, condition), is_same) is not TRUE:
+                return False
+            self._check_reference(one)
+        return value is not NOTHING
 
     def require_unchanged(self, reads: Sequence[Access], time: int, construct: str) -> None:
         roots = {access.root for access in reads}
@@ -376,6 +400,7 @@ class Execution:
     ) -> None:
         """Change a container in place."""
         self._check_reference(reference)
+        self._check_member(reference, member)
         if type(reference.root) is StateVariable and reference.root.is_constant:
             raise Unsupported("a change of a container that is no variable")
 
@@ -391,11 +416,23 @@ class Execution:
 
 ANY_MEMBER: Final = Transient()
 """In a selector: it may be any member or key."""
+IDENTITY: Final = Marker("identity")
+"""In a selector: only which container a variable holds, which no change of its members affects."""
 
 
 def _select_class(value: Value, cls: type) -> Collection:
-    alike = (one for _, one in cases(value) if type(one) is Collection and one.cls is cls)
-    return next(alike, Collection(cls, ()))
+    alike: list[tuple[Term, Collection]] = [
+        (test, one) for test, one in cases(value) if type(one) is Collection and one.cls is cls
+    ]
+    if len(alike) == 1:
+        [(_, only)] = alike
+        return only
+    return Collection(  # lists are never merged, so a union may have several
+        cls,
+        [part for test, one in alike for part in restrict(one, test).parts],
+        is_ordered=cls is list and all(one.is_ordered for _, one in alike),
+        may_repeat=any(one.may_repeat for _, one in alike),
+    )
 
 
 def _change_within(old: Value, selector: tuple[Value, ...], scope: Scope, change: Change) -> Value:

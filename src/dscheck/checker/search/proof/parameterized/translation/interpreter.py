@@ -73,7 +73,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     make_listed,
     make_tuple,
     merge,
-    select,
+    restrict,
     truth,
     walk,
 )
@@ -83,6 +83,13 @@ from dscheck.common.syntax import find_definition
 from dscheck.common.user_frames import is_dscheck
 
 _MAX_CALL_DEPTH: Final = 24
+_OPERATORS: Final = {"Div": "/", "LShift": "<<", "RShift": ">>", "Invert": "~", "UAdd": "+"}
+_CONSTRUCTS: Final = {
+    "Try": "a `try` that could catch a failed guard, or has `finally`",
+    "Delete": "`del` of a local or an attribute",
+    "Slice": "an assignment to a slice",
+}
+"""These two name the operations that are refused."""
 _BUILTINS: Final[dict[Any, Callable[..., Value]]] = (
     library.FUNCTIONS | notation.FUNCTIONS | processes.FUNCTIONS
 )
@@ -142,7 +149,7 @@ class Interpreter(Execution):
             for condition, one in cases(value):
                 with self.under(condition):
                     if self.path is not FALSE:
-                        options.append(select(self.iterate(one, as_set=as_set), lambda _: condition))  # noqa: B023
+                        options.append(restrict(self.iterate(one, as_set=as_set), condition))
             return containers.concatenate(options)
         if (keys := containers.find_table_keys(value)) is not None:
             return keys
@@ -276,6 +283,7 @@ class Interpreter(Execution):
             return make_tuple(*values) if len(values) == len(targets) else self.fail()
         if find_whole_sort(items) is None:
             items = make_listed(list, items.list_items())
+        items = items.with_parts(items.parts, list)
         after = len(targets) - star - 1
         if len(targets) > 1:  # this fails if there are too few items
             attributes.get_item(self, items, constant(len(targets) - 2))
@@ -335,16 +343,10 @@ class Interpreter(Execution):
         self.assign(Node("Local", (), node.argument), value, is_temporary=node.op == "Bind")
         return value
 
-    def _choose_branch(
-        self, condition: Term, then: Callable[[], Value], otherwise: Callable[[], Value]
-    ) -> Value:
-        return self.split(Union([(condition, then), (neg(condition), otherwise)]), lambda branch: branch())
-
     def _evaluate_conditional(self, node: Node) -> Value:
         test, then, otherwise = node.children
-        return self._choose_branch(
-            self.test(test), lambda: self.evaluate(then), lambda: self.evaluate(otherwise)
-        )
+        condition = self.test(test)
+        return self.split(Union([(condition, then), (neg(condition), otherwise)]), self.evaluate)
 
     def _evaluate_connective(self, node: Node) -> Value:
         first = self.evaluate(node.children[0])
@@ -407,14 +409,15 @@ class Interpreter(Execution):
         else:
             place = self._locate(first) if first.op in ("Attribute", "Item") else None
             owner = place.read() if place else self.evaluate(first)
-            if place and type(owner) is Record and owner.cls is Counter:
+            if place and type(owner) is Record and owner.cls is Counter and place.is_in_variable:
                 return notation.change_counter(self, place, node.argument, *self._list_arguments(others))
             function = self.split(owner, lambda one: attributes.get_attribute(self, one, node.argument))
         arguments, keywords = self._list_arguments(others)
         return self.split(function, lambda one: self.call(one, arguments, keywords))
 
     def _list_arguments(self, nodes: Sequence[Node]) -> tuple[list[Value], dict[str, Value]]:
-        arguments, keywords = [], {}
+        arguments: list[Value] = []
+        keywords: dict[str, Value] = {}
         for node in nodes:
             value = self.evaluate(node.children[0] if node.op in ("Star", "Keyword") else node)
             if node.op == "Star":
@@ -490,10 +493,9 @@ class Interpreter(Execution):
         keywords: Mapping[str, Value],
     ) -> Value:
         """Call the translation of a built-in function, which takes the interpreter first."""
+        leading = (builtin.__self__, self) if inspect.ismethod(builtin) else (self,)
         try:
-            _read_signature(getattr(builtin, "__func__", builtin)).bind(
-                *[self] * (1 + inspect.ismethod(builtin)), *arguments, **keywords
-            )
+            _read_signature(getattr(builtin, "__func__", builtin)).bind(*leading, *arguments, **keywords)
         except TypeError:
             raise Unsupported(f"a call of {name} with these arguments") from None
         return builtin(self, *arguments, **keywords)
@@ -502,14 +504,15 @@ class Interpreter(Execution):
         self, function: Any, arguments: Sequence[Value], keywords: Mapping[str, Value]
     ) -> Value:
         """Call a pure function in CPython, once for each combination of the arguments' cases."""
-        if (
-            position := next((at for at, one in enumerate(arguments) if type(one) is Union), None)
-        ) is not None:
+        position = next((at for at, one in enumerate(arguments) if type(one) is Union), None)
+        if position is not None:
             before, after = arguments[:position], arguments[position + 1 :]
             return self.split(
                 arguments[position],
                 lambda one: self.call_natively(function, [*before, one, *after], keywords),
             )
+        if any(type(one) is View for one in arguments) and not _takes_iterable(function):
+            raise Unsupported(f"a generator or a view as an argument of {function.__name__}")
         start = len(self.log)
         plain = [lower(self.resolve(self.open(one))) for one in arguments]
         named = {name: lower(self.resolve(one)) for name, one in keywords.items()}
@@ -543,9 +546,8 @@ class Interpreter(Execution):
         if values is None:
             return self.fail()
         self.log.append(Access(Mode.READ, None))  # so that the frame is younger than all before it
-        frame = Frame(
-            closure and closure.frame, closure.frame.code if closure else code, self.path, len(self.log)
-        )
+        parent = closure.frame if closure else None
+        frame = Frame(parent, parent.code if parent else code, self.path, len(self.log))
         frame.slots = {position: Local(value, TRUE, value) for position, value in enumerate(values, 1)}
         self._callers.append(self.frame)
         outer, self.frame, self._convert_result = self._convert_result, frame, convert_result
@@ -569,6 +571,12 @@ class _Place:
     get: Callable[[Interpreter, Value, Value], Value]
     set: Callable[[Interpreter, Value, Value, Value], None]
 
+    @property
+    def is_in_variable(self) -> bool:
+        """Whether it is an attribute, or an entry of a table. Any other container has a copy of the value."""
+        holders = (one for _, one in cases(self.holder))
+        return self.get is attributes.get_attribute or all(map(containers.find_table_keys, holders))
+
     def read(self) -> Value:
         return self.run.split(self.holder, lambda one: self.get(self.run, one, self.key))
 
@@ -579,6 +587,11 @@ class _Place:
 def _is_translated(function: FunctionType) -> bool:
     """A decorator may give a wrapper the `__module__` of what it wraps, so the globals decide."""
     return function in notation.TRANSLATED or not is_standard(function.__globals__.get("__name__"))
+
+
+def _takes_iterable(function: Any) -> bool:
+    behavior = find_behavior(function)
+    return function.__name__ == "join" or (behavior is not None and behavior.consumes_first)
 
 
 @cache
@@ -595,7 +608,9 @@ def _may_catch(code: CodeType) -> bool:
 def _describe(node: Node) -> str:
     if node.op == "Unsupported":
         return str(node.argument).replace("is not compiled", "is not translated")
-    return {"Try": "`try` around a guard", "Delete": "this `del`"}.get(node.op, f"the operation {node.op}")
+    if node.op in _OPERATORS:
+        return f"the operator `{_OPERATORS[node.op]}`"
+    return _CONSTRUCTS.get(node.op, f"the operation {node.op}")
 
 
 def _is_sequence(run: Interpreter, node: Node) -> Value:

@@ -39,11 +39,16 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 )
 from dscheck.checker.search.proof.parameterized.translation import containers
 from dscheck.checker.search.proof.parameterized.translation.attributes import Super, find_class, get_attribute
-from dscheck.checker.search.proof.parameterized.translation.constants import lift, list_record_fields, lower
-from dscheck.checker.search.proof.parameterized.translation.counting import add_up, measure, mixes_numbers
+from dscheck.checker.search.proof.parameterized.translation.constants import (
+    lift,
+    list_record_fields,
+    lower,
+    lower_count,
+)
+from dscheck.checker.search.proof.parameterized.translation.counting import add_up, measure
 from dscheck.checker.search.proof.parameterized.translation.execution import Cell, Mode, View
 from dscheck.checker.search.proof.parameterized.translation.frames import Slot
-from dscheck.checker.search.proof.parameterized.translation.loops import find_least
+from dscheck.checker.search.proof.parameterized.translation.loops import find_least, in_any_order
 from dscheck.checker.search.proof.parameterized.translation.operators import is_less, is_node, is_number
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
@@ -54,6 +59,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     Record,
     Reference,
     Transient,
+    Union,
     Value,
     cases,
     choice,
@@ -64,6 +70,8 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     map_items,
     pick,
     put,
+    require_hashable,
+    require_one_type,
     select,
     some,
     strip_counter,
@@ -101,12 +109,11 @@ def call_method(
 def _convert_parts(run: Interpreter, items: Collection, convert: Callable[[Part], Part]) -> Collection:
     """Convert each part with its variables as binders. That must have no side effect."""
     parts, start = [], len(run.log)
-    run.unordered_loops += 1
-    for part in items.renamed():
-        with run.under(part.condition, part.variables):
-            if run.path is not FALSE:
-                parts.append(convert(part))
-    run.unordered_loops -= 1
+    with in_any_order(run):
+        for part in items.renamed():
+            with run.under(part.condition, part.variables):
+                if run.path is not FALSE:
+                    parts.append(convert(part))
     for access in run.log[start:]:
         is_new = type(access.root) is Slot or (type(access.root) is Cell and access.root.time >= start)
         if access.mode is not Mode.READ and not is_new:
@@ -145,8 +152,10 @@ def _all(run: Interpreter, iterable: Value, /) -> Term:
 
 def _len(run: Interpreter, sized: Value, /) -> Value:
     def measure_case(value: Value) -> Value:
-        if type(value) is str or (type(value) is Record and value.is_tuple):
-            return constant(len(value if type(value) is str else value.values))
+        if type(value) is str:
+            return constant(len(value))
+        if type(value) is Record and value.is_tuple:
+            return constant(len(value.values))
         if type(value) in (Reference, Collection) or (type(value) is View and value.depth is None):
             return measure(run.open(value))
         if value is None:
@@ -222,8 +231,9 @@ def _next(run: Interpreter, iterator: Value, default: Value = NOTHING, /) -> Val
 
 
 def _require_total_order(ranks: list[Value]) -> None:
-    if mixes_numbers(ranks) or any(type(one) is Collection for rank in ranks for one in walk(rank)):
-        raise Unsupported("the least or greatest of sets, or of both ints and bools")
+    if any(type(one) is Collection for rank in ranks for one in walk(rank)):
+        raise Unsupported("the least or greatest of sets or lists")
+    require_one_type(ranks)
 
 
 def _make_extreme(is_max: bool) -> Callable[..., Value]:
@@ -244,6 +254,8 @@ def _make_extreme(is_max: bool) -> Callable[..., Value]:
             return is_less(run, other, rank) if is_max else is_less(run, rank, other)
 
         if key is None:
+            if len(ranked.parts) > 1 and any(type(part.value.values[0]) is Record for part in ranked.parts):
+                _select_unbeaten(run, ranked, beats)  # Python may compare any two tuples, and that may raise
             return _with_default(run, items, _fold_extreme(run, ranked, beats), default)
         best = map_items(_select_unbeaten(run, ranked, beats), lambda pair: pair.values[1])
         return _with_default(run, items, find_first(run, best), default)
@@ -353,8 +365,8 @@ def _find_by_position(items: Collection, node: Term) -> tuple[Term, Value]:
 
 def _reversed(run: Interpreter, sequence: Value, /) -> Collection:
     items = run.iterate(sequence)
-    if isinstance(sequence, Transient) or not items.is_ordered:
-        raise Unsupported("`reversed` of this value")
+    if isinstance(sequence, Transient | Union) or not items.is_ordered:
+        raise Unsupported("`reversed` of something other than a sequence whose order is known")
     is_ordered = not any(part.variables for part in items.parts)
     return Collection(list, items.parts[::-1], is_ordered=is_ordered, may_repeat=items.may_repeat)
 
@@ -368,7 +380,7 @@ def _filter(run: Interpreter, function: Value, iterable: Value, /) -> Collection
 
 
 def _product(run: Interpreter, *iterables: Value, repeat: Value = ONE) -> Collection:
-    factors = [run.iterate(one) for one in iterables] * lower(repeat)
+    factors = [run.iterate(one) for one in iterables] * lower_count(repeat)
     result = multiply(factors)
     result.is_ordered = all(one.is_definite for one in factors)
     return result
@@ -378,18 +390,14 @@ def list_combinations(run: Interpreter, iterable: Value, size: Value, /) -> Coll
     items = run.iterate(iterable)
     if find_whole_sort(items) is not None and size is constant(2):
         return select(multiply([items, items]), lambda pair: lt(*map(index, pair.values)))
-    chosen = list_few(itertools.combinations(items.list_items(), max(0, lower(size))))
-    run.fail(lt(size, ZERO))
+    chosen = list_few(itertools.combinations(items.list_items(), lower_count(size)))
     return make_listed(list, [make_tuple(*one) for one in chosen])
 
 
 def _permutations(run: Interpreter, iterable: Value, size: Value = None, /) -> Collection:
     items = run.iterate(iterable).list_items()
-    if size is not None and lower(size) < 0:
-        raise Unsupported("a negative size")
-    return make_listed(
-        list, [make_tuple(*one) for one in list_few(itertools.permutations(items, lower(size)))]
-    )
+    chosen = list_few(itertools.permutations(items, None if size is None else lower_count(size)))
+    return make_listed(list, [make_tuple(*one) for one in chosen])
 
 
 # -- dicts and records
@@ -449,10 +457,12 @@ def _make_copy(is_deep: bool) -> Callable[..., Value]:
     def convert(run: Interpreter, value: Value) -> Value:
         if value is MODEL or is_node(value) or isinstance(value, Transient):
             raise Unsupported("a copy of a node, the model or a generator")
+        if any(type(one) is object for one in walk(run.resolve(value) if is_deep else value)):
+            raise Unsupported("a copy of an object")
         if not is_deep:
             is_container = type(value) in (Reference, Collection)
             return containers.copy_container(run, value) if is_container else value
-        content = run.resolve(value)
+        content = strip_counter(run.resolve(value))
         for one in itertools.islice(walk(content), 1, None):
             if type(one) is Collection or type(one) is Record or is_node(one):
                 raise Unsupported("a deep copy of nested containers, records or nodes")
@@ -474,7 +484,10 @@ def is_instance(run: Interpreter, value: Value, classes: Value, /) -> Term:
         return one
 
     def test(one: Value, wanted: Value) -> Term:
-        return constant(issubclass(find_class(run, one), lower_classes(wanted)))
+        try:
+            return constant(issubclass(find_class(run, one), lower_classes(wanted)))
+        except TypeError:  # such as for `list[int] | None`
+            raise Unsupported("`isinstance` with something other than classes") from None
 
     return truth(run.split_pair(value, classes, test))
 
@@ -496,7 +509,8 @@ def _lacks_key(run: Interpreter, holder: Value, key: Value, /) -> Value:
     def test(one: Value) -> Term:
         if getattr(one, "cls", None) is not dict or containers.find_table_keys(one) is not None:
             return FALSE
-        return neg(contains(run.open(one, key), key))
+        require_hashable(plain := strip_counter(key))
+        return neg(contains(run.open(one, plain), plain))
 
     return run.split(holder, test)
 

@@ -36,6 +36,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 from dscheck.checker.search.proof.parameterized.translation.execution import (
     ANY_MEMBER,
     GUARD,
+    IDENTITY,
     ORDER_MATTERS,
     Access,
     Cell,
@@ -96,33 +97,34 @@ def run_for(run: Interpreter, node: Node) -> None:
 
 
 def _require_unchanged(source: Value, reads: list[Access], parts: list[Part], accesses: list[Access]) -> None:
-    """A loop over the keys or items of a dict may assign the entry of its current key."""
+    """A loop over a dict may assign the entry of its current key, and change the containers in it."""
     key = None
     if len(parts) == 1 and type(source) is View and source.has_entries:
         key = parts[0].value.values[0]
     elif len(parts) == 1 and type(source) is Reference and source.cls is dict:
         key = parts[0].value
     for read, access in product(reads, accesses):
-        if access.mode is not Mode.READ and access.root == read.root:
+        is_nested = len(access.selector) > len(read.selector) + 1
+        if access.mode is not Mode.READ and access.root == read.root and not is_nested:
             is_own = key is not None and access.selector[len(read.selector) :][:1] == (key,)
             if not is_own or access.mode is Mode.REMOVE:
                 raise Unsupported("a loop that changes what it iterates over")
 
 
 @contextmanager
-def _in_any_order(run: Interpreter, items: Collection) -> Iterator[None]:
+def in_any_order(run: Interpreter, *, may_repeat: bool = False) -> Iterator[None]:
+    outer = run.unordered_loops, run.is_repeating
     run.unordered_loops += 1
-    run.repeating_loops += items.may_repeat
+    run.is_repeating |= may_repeat
     yield
-    run.unordered_loops -= 1
-    run.repeating_loops -= items.may_repeat
+    run.unordered_loops, run.is_repeating = outer
 
 
 def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: list[Part]) -> None:
     target, _, body, _ = node.children
     frame, start, assigned = run.frame, len(run.log), sorted(set(_list_assigned(node)))
     iterations, exits = [], []
-    with _in_any_order(run, items):
+    with in_any_order(run, may_repeat=items.may_repeat):
         for part in parts:
             _forget_locals(run, assigned)
             begin, returned = len(run.log), len(frame.returns)
@@ -134,8 +136,10 @@ def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: lis
             del frame.returns[returned:]
     _forget_locals(run, assigned)
     has_writes = any(access.mode is not Mode.READ for accesses in iterations for access in accesses)
-    if any(jump.is_break for jump in frame.jumps) or (exits and has_writes):
-        raise Unsupported(ORDER_MATTERS)
+    if any(jump.is_break for jump in frame.jumps):
+        raise Unsupported("`break` in a loop over items of unknown number or order")
+    if exits and has_writes:
+        raise Unsupported("`return` in a loop that also changes something, or has a guard")
     for part, accesses in zip(parts, iterations, strict=True):
         if part.variables or items.may_repeat:
             _require_commuting(accesses, accesses, () if items.may_repeat else part.variables, part.variables)
@@ -173,7 +177,7 @@ def _require_commuting(
         pairs = list(zip(one.selector, other.selector, strict=False))
         if own and all(any(_has_in_common(key, twin, each) for key, twin in pairs) for each in own):
             continue
-        if any(ANY_MEMBER not in pair and equal(*pair) is FALSE and _are_fixed(pair) for pair in pairs):
+        if any(_are_apart(*pair) for pair in pairs):
             continue
         is_same_write = one.mode is other.mode and len(one.selector) == len(other.selector)
         if not (is_same_write and one.value is other.value and _is_uniform(one.value, variables)):
@@ -186,9 +190,13 @@ def _has_in_common(key: Value, other: Value, wanted: Term) -> bool:
     return key is wanted and other is wanted
 
 
-def _are_fixed(keys: Sequence[Value]) -> bool:
-    """Return whether the keys are so simple that they differ in any two iterations if they do in one."""
-    return not any(type(one) is Term and one.args for key in keys for one in walk(key))
+def _are_apart(key: Value, other: Value) -> bool:
+    """Return whether two keys differ, and are so simple that they do so in any two iterations."""
+    if key is IDENTITY or other is IDENTITY:
+        return True
+    if key is ANY_MEMBER or other is ANY_MEMBER or equal(key, other) is not FALSE:
+        return False
+    return not any(type(one) is Term and one.args for one in (*walk(key), *walk(other)))
 
 
 def _is_uniform(value: Value, variables: Sequence[Term]) -> bool:
@@ -256,7 +264,7 @@ def collect(run: Interpreter, node: Node) -> Collection:
     """Return the items of a comprehension, as a list."""
     start, depth = len(run.log), len(run.binders)
     result = Collection(list, (), is_ordered=True)
-    with _in_any_order(run, result):
+    with in_any_order(run):
         _collect_clause(run, node.children[0], Part((), TRUE, None), result, depth)
     for access in run.log[start:]:
         is_guard = access.root == GUARD and node.op != "Generator"

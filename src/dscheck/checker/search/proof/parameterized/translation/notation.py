@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
+from inspect import getattr_static
 from typing import TYPE_CHECKING, Any, Final, get_args
 
 from dscheck._engine import NodeBase
@@ -13,12 +14,14 @@ from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.quantifiers import universe
 from dscheck.checker.notation.revisions import match_revision
 from dscheck.checker.notation.tables import Each, each
 from dscheck.checker.notation.variables import (
     CounterVariable,
     DictVariable,
     SequenceVariable,
+    SetVariable,
     TableVariable,
     variables_of,
 )
@@ -86,12 +89,18 @@ TRANSLATED: Final = (Model.setup, Model.is_majority, Node.reply, Node.broadcast)
 
 UP: Final = "up"
 
+_USED_BY_CHECKER: Final[dict[type, tuple[str, ...]]] = {
+    Model: ("all", "in_setup", "declared", "instances_of", "handler"),
+    Node: (UP, "name", "layout"),
+}
+"""The members that dscheck's own code reads, so that the translation would not notice an override."""
+
 
 # -- declarations
 
 
 def require_plain(cls: type) -> None:
-    """Refuse a class of models or nodes that has special methods."""
+    """Refuse a class of models or nodes that changes what dscheck's own code does."""
     special = ("__getattr__", "__getattribute__", "__setattr__")
     has_hook = any(getattr(cls, name, None) is not getattr(VariableOwner, name, None) for name in special)
     is_ordered = not issubclass(cls, Node) or all(
@@ -101,6 +110,10 @@ def require_plain(cls: type) -> None:
         raise Unsupported(f"the special methods of {cls.__name__}")
     if is_service_class(cls):
         raise Unsupported(f"the service {cls.__name__}")
+    base = Node if issubclass(cls, Node) else Model
+    for name in _USED_BY_CHECKER[base]:
+        if getattr_static(cls, name, None) is not getattr_static(base, name, None):
+            raise Unsupported(f"{cls.__name__}.{name}, which overrides a member of {base.__name__}", cls)
 
 
 def declare_variables(run: Interpreter, group: Nodes | None) -> None:
@@ -145,7 +158,7 @@ def find_initial(declared: StateVariable) -> Value:
 def _resolve_type(run: Interpreter, declared: StateVariable) -> Any:
     model = run.world.model
     cls = declared.nodes.cls if declared.nodes else type(model)
-    return unwrap(resolve_variable(cls, declared.name, type(model), model.layout.domains))
+    return resolve_variable(cls, declared.name, type(model), model.layout.domains)
 
 
 def prepare_table(run: Interpreter, declared: StateVariable) -> None:
@@ -156,7 +169,7 @@ def prepare_table(run: Interpreter, declared: StateVariable) -> None:
     if table.declared:
         keys = list_keys(lift(table.declared_as))
     else:
-        keys = list_distinct(run.world.list_values(get_args(_resolve_type(run, declared))[0]))
+        keys = list_distinct(run.world.list_values(get_args(unwrap(_resolve_type(run, declared)))[0]))
         run.world.has_tables = True
     if keys.may_repeat:
         raise Unsupported(f"the keys of the table {declared.name}")
@@ -164,17 +177,25 @@ def prepare_table(run: Interpreter, declared: StateVariable) -> None:
     run.store[declared] = find_initial(declared)
 
 
+def _list_limits(annotation: Any) -> tuple[Any, ...]:
+    """As in the layout, the type arguments behind an alias limit nothing."""
+    return get_args(annotation) if unwrap(annotation) is annotation else ()
+
+
 def finish_variable(run: Interpreter, declared: StateVariable) -> None:
     """After `setup`: find which members a set allows, and check its initial ones."""
     prepare_table(run, declared)
-    model = run.world.model
-    owner = declared.nodes.cls if declared.nodes else type(model)
-    own = (one for one in model.layout.collections if one.name == declared.name and type(one.owner) is owner)
-    if declared.declaration is None or all(one.universe is None for one in own):
+    table = declared.declaration if isinstance(declared.declaration, TableVariable) else None
+    if not isinstance(table.entries if table else declared.declaration, SetVariable):
         return
     annotation = _resolve_type(run, declared)
-    set_type = get_args(annotation)[1] if declared.keys is not None else annotation
-    declared.universe = run.world.list_values(get_args(set_type)[0])
+    if table:
+        arguments = _list_limits(annotation) if table.declared else get_args(unwrap(annotation))
+        annotation = arguments[1] if len(arguments) > 1 else None
+    arguments = _list_limits(annotation)
+    if not arguments or universe(arguments[0], run.world.model.layout) is None:
+        return
+    declared.universe = run.world.list_values(arguments[0])
     with run.under(TRUE, [declared.nodes.owner] if declared.nodes else []):
         run.split(run.store[declared], lambda value: coerce(run, declared, declared.declaration, value))
 
@@ -191,7 +212,7 @@ def _make(run: Interpreter, owner: Value, kind: Value, count: Value, prefix: Val
     _require_plain_setup(run, owner, "make")
     is_count = type(count) is Term and count.sort is INT and not count.free and not count.depth
     if not (isinstance(kind, type) and issubclass(kind, Node) and is_count and type(prefix) is str):
-        raise Unsupported("`make` with these arguments")
+        raise Unsupported("`make` with a number of nodes that depends on a choice or on other nodes")
     world, cls = run.world, match_revision(kind, type(run.world.model))
     if count is ZERO:
         return run.create(Collection(list, (), is_ordered=True))
@@ -210,7 +231,7 @@ def _declare_domain(run: Interpreter, owner: Value, kind: Value, members: Value)
     _require_plain_setup(run, owner, "domain")
     values = Collection(set, run.iterate(members).parts)
     if find_free(values) or kind in run.world.domains or kind not in run.world.model.layout.domains:
-        raise Unsupported("this domain")
+        raise Unsupported("a domain that depends on a choice, or is declared twice")
     for part in values.parts:
         require_hashable(part.value)
     run.world.domains[kind] = values
@@ -284,7 +305,7 @@ def _choose_for_each_node(run: Interpreter, parts: list[Part]) -> list[Term]:
     """Each option but the last has a subset: the nodes that take it, unless they take an earlier one."""
     node = run.binders[0]
     if len(run.binders) > 1 or node.sort.kind is not SortKind.NODE or any(part.variables for part in parts):
-        raise Unsupported("this choice in a loop")
+        raise Unsupported("`choose` in a loop, unless that is over nodes and the options are listed")
     tests, is_open = [], TRUE
     for _ in parts[:-1]:
         run.choices.append(subset := variable(run.world.find_subsets(node.sort)))

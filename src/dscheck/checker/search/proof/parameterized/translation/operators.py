@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import operator
+from enum import Enum
+from itertools import product
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Final
 
@@ -42,7 +44,9 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     NodeName,
     Record,
     Reference,
+    Site,
     Value,
+    cases,
     contains,
     equal,
     is_constant,
@@ -123,8 +127,12 @@ def _is_identical(left: Value, right: Value) -> Term:
 def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
     if type(holder) is str:
         return run.split(item, lambda one: run.call_natively(operator.contains, [holder, one], {}))
+    if isinstance(holder, Enum | type):
+        raise Unsupported("`in` with an enum or one of its members")
     if type(holder) is View and holder.is_network:
         item = run.split(item, lambda one: _address_like_network(run, one))
+    elif type(holder) is View and holder.depth is None and holder.items.cls is set:
+        require_hashable(strip_counter(item))
     elif type(holder) in (Reference, Collection) and holder.cls in (*SETS, dict):
         require_hashable(item := strip_counter(item))
         return contains(run.open(holder, item), item)
@@ -133,7 +141,7 @@ def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
 
 def _address_like_network(run: Interpreter, message: Value) -> Value:
     """Treat the source and destination as `InFlight.__contains__` does."""
-    if type(message) is not Record or not issubclass(message.cls, Message):
+    if type(message) is not Record or type(message.cls) is Site or not issubclass(message.cls, Message):
         return message
     source, destination, *fields = message.values
     is_anonymous = message.cls._is_anonymous
@@ -142,7 +150,11 @@ def _address_like_network(run: Interpreter, message: Value) -> Value:
 
 
 def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = False) -> Term:
-    """The operands are resolved."""
+    """The operands are resolved.
+
+    The result is false where Python raises, and off the path. So it has no cycle in any state, and a finite
+    set always has an item that no other exceeds, as `pick` requires.
+    """
 
     def compare_cases(one: Value, other: Value) -> Value:
         one, other = strip_counter(one), strip_counter(other)
@@ -160,9 +172,15 @@ def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = Fal
             return both(is_subset(one, other), TRUE if or_equal else neg(is_subset(other, one)))
         if one is None or other is None:
             return run.fail()
+        _refuse_views(one, other)
         return run.call_natively(operator.le if or_equal else operator.lt, [one, other], {})
 
-    return truth(run.split_pair(left, right, compare_cases))
+    results = []
+    for (is_one, one), (is_other, other) in product(cases(left), cases(right)):
+        with run.under(condition := both(is_one, is_other)):
+            if run.path is not FALSE:
+                results.append(both(condition, truth(compare_cases(one, other))))
+    return either(*results)
 
 
 def _is_tuple_less(
@@ -212,7 +230,13 @@ def _operate_on_cases(run: Interpreter, op: str, left: Value, right: Value) -> V
         return containers.combine(run, op, left, right)
     if any(type(value) is Record and value.cls is NodeName for value in (left, right)):
         raise Unsupported("an operation on the name of a node")
+    _refuse_views(left, right)
     return _join_types(op, left, right) or run.call_natively(BINARY[op], [one, other], {})
+
+
+def _refuse_views(*operands: Value) -> None:
+    if View in map(type, operands):
+        raise Unsupported("this operation on a generator or a view")
 
 
 def _compute(run: Interpreter, op: str, left: Term, right: Term) -> Term | None:

@@ -39,7 +39,6 @@ from dscheck.checker.search.proof.parameterized.translation.refusal import Unsup
 from dscheck.checker.search.proof.parameterized.translation.values import (
     MODEL,
     Collection,
-    Part,
     Record,
     Reference,
     Site,
@@ -54,7 +53,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     select,
     some,
 )
-from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable
+from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable, is_any_node
 
 if TYPE_CHECKING:
     from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
@@ -140,7 +139,7 @@ def _resume(
     def resume_at(one: Value) -> Value:
         if one is None:
             return run.fail()
-        numbered = make_tuple(constant(one.cls.number), *one.values) if type(one.cls) is Site else one
+        numbered = make_tuple(lift(one.cls.number), *one.values) if type(one.cls) is Site else one
         lowered = run.program.lower(plain, key=(function, is_process))
         return run.call_lowered(lowered, [*first, numbered, sent, thrown], {}, convert_result=convert)
 
@@ -200,9 +199,7 @@ def declare_process(run: Interpreter, process: Process) -> None:
     if process.ranges:
         classes = process.declared.node_classes
         values = run.world.list_values(process.ranges[0].annotation).parts
-        if not all(
-            is_node(part.value) and part.condition is constant(True) and _is_any(part) for part in values
-        ):
+        if not all(map(is_any_node, values)):
             raise Unsupported("a process for some nodes of a class only", process.function)
         found = [run.world.find_group(part.value.sort) for part in values]
         groups = [group for group in found if not classes or group.cls in classes]
@@ -212,10 +209,6 @@ def declare_process(run: Interpreter, process: Process) -> None:
         )
         declared.process = process
         run.store[declared] = find_start(process)
-
-
-def _is_any(part: Part) -> bool:
-    return bool(part.variables) or part.value.sort.size == 1
 
 
 def find_start(process: Process) -> Record:

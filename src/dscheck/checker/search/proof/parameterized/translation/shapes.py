@@ -38,7 +38,6 @@ from dscheck.checker.search.proof.parameterized.translation.refusal import Unsup
 from dscheck.checker.search.proof.parameterized.translation.values import (
     MUTABLE,
     SEQUENCES,
-    SETS,
     Collection,
     CollectionKind,
     ConstantKind,
@@ -53,6 +52,7 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     kind_of,
     list_key_variables,
     make_tuple,
+    may_be_equal,
     merge,
     select,
 )
@@ -119,7 +119,7 @@ class Shape:
             ]
         else:
             self._options[kind] = []
-        if any(_may_be_equal(*pair) for pair in combinations(self._options, 2)):
+        if any(may_be_equal(*pair) for pair in combinations(self._options, 2)):
             raise Unsupported("equal values of different types, such as 1 and True,")
         lengths = [one for one in self._options if type(one) is RecordKind and one.cls is tuple]
         if len(lengths) > _MAX_TUPLE_LENGTHS or depth > _MAX_DEPTH or len(self._options) > _MAX_OPTIONS:
@@ -220,22 +220,6 @@ def _list_contents(value: Value) -> Iterator[Sequence[Value]]:
     elif type(value) is Collection:
         for part in value.parts:
             yield part.value.values if value.cls is dict else (part.value,)
-
-
-def _may_be_equal(first: Hashable, second: Hashable) -> bool:
-    match first, second:
-        case Sort(), Sort():
-            return {first, second} == {INT, BOOL}
-        case ConstantKind(), ConstantKind():
-            return bool(first.value == second.value)
-        case RecordKind(), RecordKind():
-            are_tuples = all(
-                isinstance(one.cls, type) and issubclass(one.cls, tuple) for one in (first, second)
-            )
-            return are_tuples and first.length == second.length
-        case CollectionKind(), CollectionKind():
-            return first.cls in SETS and second.cls in SETS
-    return False
 
 
 def restrict_members(value: Value, universe: Collection) -> Value:

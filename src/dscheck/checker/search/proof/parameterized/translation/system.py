@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection as Names
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.network import NETWORK_KINDS
@@ -184,9 +184,8 @@ class TransitionSystem:
             for root, value in step.store.items():
                 assert isinstance(root, Root)
                 is_message = isinstance(root, Channel)
-                if (isinstance(root, StateVariable) and root.is_constant) or value is self.state.get(
-                    root, self
-                ):
+                is_unchanged = root in self.state and value is self.state[root]
+                if is_unchanged or (isinstance(root, StateVariable) and root.is_constant):
                     continue
                 name = root.cls.__name__ if isinstance(root, Channel) else root.name
                 shape = self.shapes.setdefault(root, Shape(f"s{len(self.shapes)}.{to_identifier(name)}"))
@@ -380,7 +379,7 @@ class TransitionSystem:
         for part in instances:
             run = Interpreter(self.program, store, is_step=False)
             result = run.call_located(function, [MODEL, *part.value.values])
-            holds = truth(run.split(result, lambda one: _to_bool(run, one)))  # noqa: B023
+            holds = truth(run.split(result, partial(_to_bool, run)))
             results.append(forall(part.variables, implies(part.condition, both(holds, neg(run.error)))))
         return both(*results)
 
@@ -404,5 +403,5 @@ def _overwrite(run: Interpreter, variable: StateVariable, node: tuple[Term, ...]
 
 
 def _end_step(run: Interpreter, name: str, arguments: Sequence[Value]) -> Step:
-    store = {root: value for root, value in run.store.items() if isinstance(root, Root)}
+    store: Store = {root: value for root, value in run.store.items() if isinstance(root, Root)}
     return Step(name, arguments, run.choices, run.guard, run.error, store)

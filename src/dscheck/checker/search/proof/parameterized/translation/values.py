@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import combinations
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from dscheck.checker.notation.counters import Counter
@@ -364,6 +365,11 @@ def select(collection: Collection, test: Callable[[Value], Term]) -> Collection:
     )
 
 
+def restrict(collection: Collection, condition: Term) -> Collection:
+    """Return a collection that is empty unless a condition holds."""
+    return select(collection, lambda _: condition)
+
+
 def map_items(collection: Collection, convert: Callable[[Value], Value], cls: type = list) -> Collection:
     return collection.with_parts(
         (one._replace(value=convert(one.value)) for one in collection.renamed()), cls
@@ -475,6 +481,43 @@ def truth(value: Value) -> Term:
         case Reference() | Transient():
             raise Unsupported("the truth of a generator or a function")
     return constant(bool(value))
+
+
+def may_be_equal(first: Hashable, second: Hashable) -> bool:
+    """Return whether values of two different kinds can be equal, as 1 and True are."""
+    match first, second:
+        case Sort(), Sort():
+            return {first, second} == {INT, BOOL}
+        case ConstantKind(), ConstantKind():
+            return bool(first.value == second.value)
+        case RecordKind(), RecordKind():
+            are_tuples = all(
+                isinstance(one.cls, type) and issubclass(one.cls, tuple) for one in (first, second)
+            )
+            return are_tuples and first.length == second.length
+        case CollectionKind(), CollectionKind():
+            return first.cls in SETS and second.cls in SETS
+    return False
+
+
+def require_one_type(values: Iterable[Value]) -> None:
+    """Refuse values that may be equal but have different types. Which one Python keeps is not translated."""
+    groups: dict[Hashable, list[Value]] = {}
+    for value in values:
+        for _, one in cases(strip_counter(value)):
+            groups.setdefault(kind_of(one), []).append(one)
+    if any(may_be_equal(*pair) for pair in combinations(groups, 2)):
+        raise Unsupported("equal members or keys of different types, such as 1 and True")
+    for kind, group in groups.items():
+        if type(kind) is RecordKind:
+            for fields in zip(*(record.values for record in group), strict=True):
+                require_one_type(fields)
+        elif type(kind) is CollectionKind:
+            require_one_type(part.value for collection in group for part in collection.parts)
+
+
+def list_part_values(*collections: Collection) -> list[Value]:
+    return [part.value for collection in collections for part in collection.parts]
 
 
 def require_hashable(value: Value) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from dataclasses import dataclass
-from itertools import product
+from itertools import combinations, product
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Union, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.quantifiers import enumerate_range
@@ -37,6 +37,9 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.processes.instances import Process
     from dscheck.checker.notation.variables import Variable
+
+_MAX_LISTED_MEMBERS: Final = 8
+"""The subsets of this many constants are listed one by one."""
 
 
 @dataclass(eq=False)
@@ -136,7 +139,7 @@ class World:
         if origin is tuple:
             return multiply([self.list_values(one) for one in arguments])
         if origin is frozenset:
-            return self._list_subsets(self.list_values(arguments[0]), annotation)
+            return self._list_subsets(self.list_values(arguments[0]))
         if origin not in (None, Literal):
             raise Unsupported(f"the type {annotation}")
         return self._list_constants(annotation)
@@ -146,17 +149,25 @@ class World:
             raise Unsupported("a parameter whose type is not finite")
         return Collection(set, [Part((), TRUE, lift(one)) for one in values])
 
-    def _list_subsets(self, members: Collection, annotation: Any) -> Collection:
-        match members.parts:
-            case [Part(condition=condition, value=Term(sort=Sort(kind=SortKind.NODE) as nodes))] if (
-                condition is TRUE
-            ):
-                subset, node = variable(self.find_subsets(nodes)), variable(nodes)
-                content = Collection(frozenset, [Part((node,), make(Op.HAS, (subset, node), BOOL), node)])
-                return Collection(set, [Part((subset,), TRUE, content)])
-        if any(part.variables or part.condition is not TRUE for part in members.parts):
-            raise Unsupported("the subsets of a domain")
-        return self._list_constants(annotation)
+    def _list_subsets(self, members: Collection) -> Collection:
+        if len(members.parts) == 1 and is_any_node(members.parts[0]):
+            nodes = members.parts[0].value.sort
+            subset, node = variable(self.find_subsets(nodes)), variable(nodes)
+            content = Collection(frozenset, [Part((node,), make(Op.HAS, (subset, node), BOOL), node)])
+            return Collection(set, [Part((subset,), TRUE, content)])
+        if len(members.parts) > _MAX_LISTED_MEMBERS or any(part.variables for part in members.parts):
+            raise Unsupported("the subsets of a domain that is large, or depends on a free parameter")
+        sizes = range(len(members.parts) + 1)
+        subsets = (Collection(frozenset, one) for size in sizes for one in combinations(members.parts, size))
+        return Collection(set, [Part((), TRUE, one) for one in subsets])
+
+
+def is_any_node(part: Part) -> bool:
+    """Return whether a part has all nodes of one group."""
+    node = part.value
+    if type(node) is not Term or node.sort.kind is not SortKind.NODE or part.condition is not TRUE:
+        return False
+    return node.sort.size == 1 or part.variables == (node,)
 
 
 def list_any_of(groups: list[Nodes]) -> Collection:
