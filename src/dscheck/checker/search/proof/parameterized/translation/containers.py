@@ -176,6 +176,7 @@ _SET_OPERATIONS: Final[dict[str, Callable[[Collection, Collection], list[Part]]]
 def check_members(run: Interpreter, root: object, members: Collection) -> None:
     """A set variable raises for a member that its annotation does not allow."""
     if type(root) is StateVariable and (universe := root.universe) is not None:
+        require_one_type(list_part_values(members, universe))
         run.fail(neg(is_subset(members, universe)))
 
 

@@ -26,6 +26,10 @@ class Local(NamedTuple):
     """These two are of the last assignment."""
 
 
+Slots = dict[int, Local]
+"""The locals of a frame, by position."""
+
+
 class Exit(NamedTuple):
     """A `return`."""
 
@@ -38,7 +42,7 @@ class Jump(NamedTuple):
 
     is_break: bool
     path: Term
-    slots: dict[int, Local]
+    slots: Slots
 
 
 @dataclass(eq=False)
@@ -49,11 +53,11 @@ class Frame:
     path: Term
     time: int
     """The length of the log at the call."""
-    slots: dict[int, Local] = field(default_factory=dict)
+    slots: Slots = field(default_factory=dict)
     returns: list[Exit] = field(default_factory=list)
     jumps: list[Jump] = field(default_factory=list)
     has_looped: bool = False
-    """Whether it has run a `while` loop, after which its locals are those of the paths that go on."""
+    """Whether it has run a `while` loop, after which its locals are wrong on the paths that returned in it."""
 
 
 class Slot(NamedTuple):

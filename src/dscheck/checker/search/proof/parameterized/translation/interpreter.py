@@ -556,8 +556,8 @@ class Interpreter(Execution):
             self._return(None)
         self.frame, self.path, self._convert_result = self._callers.pop(), frame.path, outer
         result = merge((given(path, frame.path), value) for path, value in frame.returns)
-        if frame.has_looped and any(type(one) is Closure for one in walk(result)):
-            raise Unsupported("a closure that is returned after a `while` loop")
+        if frame.has_looped and any(isinstance(one, Closure | processes.Unstarted) for one in walk(result)):
+            raise Unsupported("a closure or a generator that is returned after a `while` loop")
         return result
 
 

@@ -27,6 +27,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     both,
     either,
     exists,
+    given,
     index,
     lt,
     neg,
@@ -43,7 +44,7 @@ from dscheck.checker.search.proof.parameterized.translation.execution import (
     Mode,
     View,
 )
-from dscheck.checker.search.proof.parameterized.translation.frames import Exit, Local, Slot
+from dscheck.checker.search.proof.parameterized.translation.frames import Exit, Local, Slot, Slots
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
     UNBOUND,
@@ -123,10 +124,10 @@ def in_any_order(run: Interpreter, *, may_repeat: bool = False) -> Iterator[None
 def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: list[Part]) -> None:
     target, _, body, _ = node.children
     frame, start, assigned = run.frame, len(run.log), sorted(set(_list_assigned(node)))
-    iterations, exits = [], []
+    iterations, exits, before = [], [], dict(frame.slots)
     with in_any_order(run, may_repeat=items.may_repeat):
         for part in parts:
-            _forget_locals(run, assigned)
+            _forget_locals(run, assigned, before)
             begin, returned = len(run.log), len(frame.returns)
             with run.under(part.condition, part.variables):
                 run.assign(target, part.value)
@@ -134,7 +135,7 @@ def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: lis
             iterations.append([one for one in run.log[begin:] if _outlasts(one, start)])
             exits += [(part, one) for one in frame.returns[returned:]]
             del frame.returns[returned:]
-    _forget_locals(run, assigned)
+    _forget_locals(run, assigned, before)
     has_writes = any(access.mode is not Mode.READ for accesses in iterations for access in accesses)
     if any(jump.is_break for jump in frame.jumps):
         raise Unsupported("`break` in a loop over items of unknown number or order")
@@ -156,7 +157,9 @@ def _list_assigned(node: Node, is_target: bool = False) -> Iterator[int]:
         yield from _list_assigned(child, is_child_target or (is_target and node.op in ("Tuple", "Star")))
 
 
-def _forget_locals(run: Interpreter, positions: Sequence[int]) -> None:
+def _forget_locals(run: Interpreter, positions: Sequence[int], before: Slots) -> None:
+    """The paths that skip the loop keep their values from before it, which mention no binder."""
+    run.frame.slots = dict(before)
     for position in positions:
         run.assign_local(position, UNKNOWN)
 
@@ -236,6 +239,7 @@ def run_while(run: Interpreter, node: Node) -> None:
     if otherwise.op != "Block" or otherwise.children:
         raise Unsupported("`else` after `while`")
     frame = run.frame
+    is_skipped, before = neg(given(run.path, frame.path)), dict(frame.slots)
     outer_jumps, pending, ends = frame.jumps, [(run.path, frame.slots)], []
     for _ in range(_MAX_PATHS):
         run.path, frame.slots = pending.pop()
@@ -252,12 +256,22 @@ def run_while(run: Interpreter, node: Node) -> None:
             break
     else:
         raise Unsupported("a `while` loop without a constant limit")
-    ends = [(path, slots) for path, slots in ends if path is not FALSE]
-    frame.jumps, frame.slots, run.path = outer_jumps, {}, either(*(path for path, _ in ends))
-    for position in sorted({position for _, slots in ends for position in slots}):
-        value = merge((path, slots[position].value if position in slots else UNBOUND) for path, slots in ends)
-        frame.slots[position] = Local(value, TRUE, value)
+    frame.jumps, run.path = outer_jumps, either(*(path for path, _ in ends))
+    frame.slots = _merge_locals([*ends, (is_skipped, before)])
     frame.has_looped = True
+
+
+def _merge_locals(options: Sequence[tuple[Term, Slots]]) -> Slots:
+    """Combine the locals of paths that exclude each other."""
+    possible = [(path, slots) for path, slots in options if path is not FALSE]
+    merged = {}
+    for position in sorted({position for _, slots in possible for position in slots}):
+        values = [(path, slots[position].value if position in slots else UNBOUND) for path, slots in possible]
+        value = values[0][1]
+        if any(other is not value for _, other in values):
+            value = merge(values)
+        merged[position] = Local(value, TRUE, value)
+    return merged
 
 
 def collect(run: Interpreter, node: Node) -> Collection:

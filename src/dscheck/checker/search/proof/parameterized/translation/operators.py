@@ -51,8 +51,10 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     equal,
     is_constant,
     is_subset,
+    list_part_values,
     make_tuple,
     require_hashable,
+    require_one_type,
     strip_counter,
     truth,
 )
@@ -131,6 +133,7 @@ def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
         raise Unsupported("`in` with an enum or one of its members")
     if type(holder) is View and holder.is_network:
         item = run.split(item, lambda one: _address_like_network(run, one))
+        require_one_type([run.resolve(item), *list_part_values(holder.items)])
     elif type(holder) is View and holder.depth is None and holder.items.cls is set:
         require_hashable(strip_counter(item))
     elif type(holder) in (Reference, Collection) and holder.cls in (*SETS, dict):
