@@ -142,6 +142,7 @@ class FiniteInstance:
     ) -> list[Invariant] | Counterexample:
         """Return a state that satisfies the failure and the invariants, or else some that exclude it."""
         script = self._script
+        self._system.program.work.spend()
         for invariant in assumed:
             if invariant not in self._labels:
                 label = self._labels[invariant] = f"assumed{len(self._labels)}"
@@ -156,7 +157,8 @@ class FiniteInstance:
         ]
         goal, names = script.write_closed(both(failure, *limits)), list(map(script.write_closed, chosen))
         self._send("(push)", f"(assert {goal})")
-        is_satisfiable = self._solver.check(_SECONDS_PER_QUERY, [self._labels[one] for one in assumed])
+        labels = " ".join(self._labels[one] for one in assumed)
+        is_satisfiable = self._solver.check(_SECONDS_PER_QUERY, f"(check-sat-assuming ({labels}))")
         if is_satisfiable is None:
             raise TooHard
         if not is_satisfiable:
