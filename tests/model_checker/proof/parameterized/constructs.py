@@ -461,9 +461,6 @@ for n in nodes:
     own.add(n)
     n.votes = own
 
-for n in m.s & {a, b}:
-    n.x = choose((0, 1, 2))
-
 k = 0
 while k < 3:
     k += 1
@@ -489,7 +486,7 @@ m.out = max(m.s, key=lambda n: n.x, default=None)
 
 m.out = m.j // m.i
 
-m.out = any(n.boss.flag for n in nodes)
+m.out = any(n is a or 1 // n.x for n in nodes[:2])
 
 for n in nodes:
     require(n.flag)

@@ -285,10 +285,10 @@ class Vote(Message):
 class Example(Model):
     def setup(self):
         [self.node] = self.make(Base, 1, "s")
-        self.node.send(self.node, Vote(1))
+        self.node.send(self.node, Vote(term=1))
     @receive
     def on_vote(self, node: Base, vote: Vote):
-        require(Vote(True, src=node, dst=node) in self.in_flight(Vote))  # equal members or keys
+        require(Vote(term=True, src=node, dst=node) in self.in_flight(Vote))  # equal members or keys
 
 class Ping(Message):
     pass
@@ -355,3 +355,25 @@ def test_refusal_is_reported_with_its_place() -> None:
     assert not inference.is_proved
     assert inference.obstacle.startswith("not translated in ")
     assert inference.obstacle.endswith(": the operator `/`")
+
+
+@pytest.mark.slow
+def test_local_that_is_unassigned_at_a_pause_is_refused() -> None:
+    cls = load_model("""
+    class Example(Model):
+        x: int = var(0)
+
+        @process
+        def run(self):
+            if self.x:
+                k = 1
+            yield
+            if self.x:
+                self.x = k
+
+        @always
+        def is_zero(self):
+            return self.x == 0
+    """)
+    inference = infer_proof(cls(), ["is_zero"], 1, lambda: None)
+    assert inference.obstacle.endswith(": a local that is unassigned at a `yield`, and read later")

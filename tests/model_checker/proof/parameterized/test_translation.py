@@ -80,6 +80,13 @@ def test_statements_are_exact_at_one_size(body: str) -> None:
 
 
 @pytest.mark.slow
+def test_each_iteration_makes_its_own_choice() -> None:
+    tally = compare_snippet("for n in m.s: n.x = choose((0, 1, 2))", {1: 2, 3: 6})
+    assert tally.steps > tally.states
+    assert not tally.inexact
+
+
+@pytest.mark.slow
 @pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("first", range(0, 240, 8))
 def test_random_program_is_refused_or_has_all_steps(first: int) -> None:

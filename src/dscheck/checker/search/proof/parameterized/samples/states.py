@@ -13,6 +13,7 @@ from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes import generators
 from dscheck.checker.notation.processes.positions import Paused, Position
+from dscheck.checker.notation.processes.translation import Saved
 from dscheck.checker.notation.values import in_order
 from dscheck.checker.search.proof.parameterized.logic.tables import Tables
 from dscheck.checker.search.proof.parameterized.logic.terms import (
@@ -26,6 +27,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 )
 from dscheck.checker.search.proof.parameterized.translation.constants import list_record_fields
 from dscheck.checker.search.proof.parameterized.translation.processes import LOOP, make_site
+from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.system import Root, Store, TransitionSystem
 from dscheck.checker.search.proof.parameterized.translation.values import (
     Collection,
@@ -140,6 +142,8 @@ class Decoder:
 
     def _convert_frame(self, function: Any, frame: Any, position: Position | None) -> Datum:
         site = make_site(function, frame and frame[0], position)
+        if any(value is Saved.UNBOUND for value in frame or ()):
+            raise Unsupported("a local that is unassigned at a `yield`, and read later", function)
         helpers = generators.find_translation(function, position is not None).generators if site.names else ()
         data = [
             self._convert_helper(*value) if name in helpers else self.convert(value)

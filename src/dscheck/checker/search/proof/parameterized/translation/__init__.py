@@ -5,7 +5,7 @@ a list, and anything else is *refused*, with its line. The result has every step
 and at every size. It may have more steps, which can only make a proof fail:
 
 * Messages arrive in any order, and no partition holds them back. A @bound is ignored.
-* A set may yield its members in any order.
+* A set or a dict may yield its members in any order.
 * The condition for an exception may include cases in which Python would not get that far.
 
     system.py          `TransitionSystem`: the initial states, the steps and the properties

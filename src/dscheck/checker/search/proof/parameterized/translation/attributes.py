@@ -103,7 +103,7 @@ def find_class(run: Interpreter, value: Value) -> type:
             return type(run.world.model)
         case _ if not isinstance(value, Transient | Record):
             return type(value)
-    raise Unsupported("the class of a counter, a generator or a function")
+    raise Unsupported("the class of a counter, an iterator or a function, or a loop over one that pauses")
 
 
 # -- reading

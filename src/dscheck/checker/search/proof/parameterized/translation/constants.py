@@ -31,7 +31,7 @@ _MAX_INT: Final = 2**24
 
 def list_record_fields(cls: Any) -> tuple[str, ...] | None:
     """Return the fields of a class of immutable records without special methods; None for any other class."""
-    if (fields := list_fields(cls) if issubclass(type(cls), type) else None) is None:
+    if not issubclass(type(cls), type) or (fields := list_fields(cls)) is None:
         return None
     is_frozen = issubclass(cls, tuple) or vars(cls)["__dataclass_params__"].frozen
     return fields if is_frozen and not hasattr(cls, "__getattr__") else None

@@ -57,7 +57,7 @@ class Frame:
     returns: list[Exit] = field(default_factory=list)
     jumps: list[Jump] = field(default_factory=list)
     has_looped: bool = False
-    """Whether it has run a `while` loop, after which its locals are wrong on the paths that returned in it."""
+    """Whether it has run a `while` loop, after which paths that returned in it lack locals."""
 
 
 class Slot(NamedTuple):

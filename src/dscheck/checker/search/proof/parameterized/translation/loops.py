@@ -255,7 +255,9 @@ def run_while(run: Interpreter, node: Node) -> None:
         if not pending:
             break
     else:
-        raise Unsupported("a `while` loop without a constant limit")
+        raise Unsupported(
+            "a `while` loop without a constant limit, or a loop that pauses for some items only"
+        )
     frame.jumps, run.path = outer_jumps, either(*(path for path, _ in ends))
     frame.slots = _merge_locals([*ends, (is_skipped, before)])
     frame.has_looped = True
