@@ -70,7 +70,7 @@ OF_MODEL = {
 
 PRELUDE = """
 import contextlib, dataclasses, enum, itertools, math, operator
-from dscheck import *
+from dscheck.checker.notation import Counter
 
 LIMITS = {"a": 1, "ab": 2}
 ORDER = [3, 1, 2]

@@ -61,10 +61,6 @@ class Mismatch(Exception):  # noqa: N818 - an outcome of the proof, not an error
     """The translation lacks a state or a step of the model. That is a bug in dscheck."""
 
 
-def _find_sort(root: Root) -> Sort | None:
-    return root.nodes.sort if isinstance(root, StateVariable) and root.nodes else None
-
-
 class Decoder:
     """Reads the states of one instance of a model."""
 

@@ -12,6 +12,7 @@ and at every size. It may have more steps, which can only make a proof fail:
     world.py           the nodes, domains and variables that `setup` declares
     shapes.py          the types of variables, and the symbols that hold their values
     interpreter.py     statements, expressions and calls
+    evaluator.py       its interface for the files below, and the lowered functions
     loops.py           loops, and the test that the order of their iterations does not matter
     execution.py       the memory and the conditions of one step
     attributes.py      attributes and items

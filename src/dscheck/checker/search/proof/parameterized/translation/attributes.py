@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import Enum, EnumType
 from functools import cached_property
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.tables import Each
@@ -37,6 +37,7 @@ from dscheck.checker.search.proof.parameterized.translation.containers import (
     check_members,
     make_sequence,
 )
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode
 from dscheck.checker.search.proof.parameterized.translation.operators import is_node, is_number
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
@@ -67,9 +68,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 )
 from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 _MISSING: Final = object()
 _PUBLIC_CONSTANTS: Final = ("network", "_is_anonymous")
 """The attributes of dscheck's base classes that are plain constants."""
@@ -88,7 +86,7 @@ class Super(Transient):
     owner: Value
 
 
-def find_class(run: Interpreter, value: Value) -> type:
+def find_class(run: Evaluator, value: Value) -> type:
     match value:
         case Term() if is_node(value):
             return run.world.find_group(value.sort).cls
@@ -109,7 +107,7 @@ def find_class(run: Interpreter, value: Value) -> type:
 # -- reading
 
 
-def get_attribute(run: Interpreter, owner: Value, name: str) -> Value:
+def get_attribute(run: Evaluator, owner: Value, name: str) -> Value:
     match owner:
         case None:
             return run.fail()
@@ -144,11 +142,11 @@ def _list_own(member: Enum) -> list[type]:
     return [base for base in type(member).__mro__ if base.__module__ not in ("enum", "builtins")]
 
 
-def _locate(run: Interpreter, owner: Value) -> tuple[Nodes | None, tuple[Value, ...]]:
+def _locate(run: Evaluator, owner: Value) -> tuple[Nodes | None, tuple[Value, ...]]:
     return (None, ()) if owner is MODEL else (run.world.find_group(owner.sort), (owner,))
 
 
-def _get_from_owner(run: Interpreter, owner: Value, name: str) -> Value:
+def _get_from_owner(run: Evaluator, owner: Value, name: str) -> Value:
     group, selector = _locate(run, owner)
     if (variable := run.world.variables.get((group, name))) is not None:
         run.prepare_table(variable)
@@ -159,7 +157,7 @@ def _get_from_owner(run: Interpreter, owner: Value, name: str) -> Value:
     return _get_from_class(run, find_class(run, owner).__mro__, owner, name)
 
 
-def _get_from_record(run: Interpreter, record: Record, name: str) -> Value:
+def _get_from_record(run: Evaluator, record: Record, name: str) -> Value:
     cls = record.cls
     if type(cls) is Site:
         if name in cls.names:
@@ -177,7 +175,7 @@ def _get_from_record(run: Interpreter, record: Record, name: str) -> Value:
     return _get_from_class(run, cls.__mro__, record, name)
 
 
-def _get_from_class(run: Interpreter, bases: Any, owner: Value, name: str) -> Value:
+def _get_from_class(run: Evaluator, bases: Any, owner: Value, name: str) -> Value:
     holder = next((base for base in bases if name in vars(base)), None)
     if holder is None:
         raise Unsupported(f"the attribute `{name}`")
@@ -199,7 +197,7 @@ def _get_from_class(run: Interpreter, bases: Any, owner: Value, name: str) -> Va
     return lift(found)
 
 
-def _get_of_class(run: Interpreter, cls: type, name: str) -> Value:
+def _get_of_class(run: Evaluator, cls: type, name: str) -> Value:
     if isinstance(cls, EnumType) and name in cls.__members__:
         return lift(cls.__members__[name])
     if cls.__module__ in ("builtins", "itertools") or name == "__name__":
@@ -212,7 +210,7 @@ def _get_of_class(run: Interpreter, cls: type, name: str) -> Value:
     return run.fail() if found is _MISSING else lift(found)
 
 
-def get_item(run: Interpreter, holder: Value, key: Value) -> Value:
+def get_item(run: Evaluator, holder: Value, key: Value) -> Value:
     if holder is None:
         return run.fail()
     key = strip_counter(key)
@@ -227,7 +225,7 @@ def get_item(run: Interpreter, holder: Value, key: Value) -> Value:
     return run.split(key, lambda one: _get_at(run, items, as_int(one)) if is_number(one) else run.fail())
 
 
-def _open_sequence(run: Interpreter, holder: Value) -> Collection:
+def _open_sequence(run: Evaluator, holder: Value) -> Collection:
     if type(holder) is Record and holder.is_tuple:
         return make_listed(tuple, holder.values)
     if type(holder) not in (Reference, Collection) or holder.cls not in SEQUENCES:
@@ -236,7 +234,7 @@ def _open_sequence(run: Interpreter, holder: Value) -> Collection:
     return items
 
 
-def _get_at(run: Interpreter, items: Collection, position: Term) -> Value:
+def _get_at(run: Evaluator, items: Collection, position: Term) -> Value:
     if (sort := find_whole_sort(items)) is not None:
         assert sort.count is not None
         position = ite(lt(position, ZERO), add(sort.count, position), position)
@@ -250,7 +248,7 @@ def _get_at(run: Interpreter, items: Collection, position: Term) -> Value:
     )
 
 
-def get_slice(run: Interpreter, holder: Value, start: Value, stop: Value, step: Value) -> Value:
+def get_slice(run: Evaluator, holder: Value, start: Value, stop: Value, step: Value) -> Value:
     if holder is None:
         return run.fail()
     if type(holder) is str:
@@ -286,7 +284,7 @@ def _lower_slice(*limits: Value) -> slice:
 # -- writing
 
 
-def set_attribute(run: Interpreter, owner: Value, name: str, value: Value) -> None:
+def set_attribute(run: Evaluator, owner: Value, name: str, value: Value) -> None:
     if owner is None:
         run.fail()
         return
@@ -307,7 +305,7 @@ def set_attribute(run: Interpreter, owner: Value, name: str, value: Value) -> No
 
 
 def assign_variable(
-    run: Interpreter, variable: StateVariable, selector: tuple[Value, ...], value: Value
+    run: Evaluator, variable: StateVariable, selector: tuple[Value, ...], value: Value
 ) -> None:
     """Assign a variable, or an entry of a table."""
     if run.is_held_at(value, variable, selector):
@@ -330,7 +328,7 @@ def fill_table(variable: StateVariable, entry: Value) -> Collection:
     return map_items(variable.keys, lambda key: make_tuple(key, strip_counter(entry)), dict)
 
 
-def coerce(run: Interpreter, variable: StateVariable, declaration: Variable | None, value: Value) -> Value:
+def coerce(run: Evaluator, variable: StateVariable, declaration: Variable | None, value: Value) -> Value:
     """Return what a variable or an entry holds after an assignment, as `Variable.coerce` does."""
     cls = value.cls if type(value) is Collection else None
     if not variable.is_counter:
@@ -356,7 +354,7 @@ def _require_value(value: Value, *, may_be_model: bool) -> None:
 
 
 def _coerce_table(
-    run: Interpreter, variable: StateVariable, table: TableVariable, entries: Collection
+    run: Evaluator, variable: StateVariable, table: TableVariable, entries: Collection
 ) -> Value:
     keys = variable.keys
     assert keys is not None

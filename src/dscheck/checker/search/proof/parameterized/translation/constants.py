@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Hashable
 from enum import Enum, EnumType, Flag
 from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType, UnionType
-from typing import Any, Final, NewType
+from typing import Any, Final, NewType, cast
 
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.tables import Each
@@ -31,7 +32,7 @@ _MAX_INT: Final = 2**24
 
 def list_record_fields(cls: Any) -> tuple[str, ...] | None:
     """Return the fields of a class of immutable records without special methods; None for any other class."""
-    if not issubclass(type(cls), type) or (fields := list_fields(cls)) is None:
+    if not isinstance(cls, type) or (fields := list_fields(cast(Hashable, cls))) is None:
         return None
     is_frozen = issubclass(cls, tuple) or vars(cls)["__dataclass_params__"].frozen
     return fields if is_frozen and not hasattr(cls, "__getattr__") else None

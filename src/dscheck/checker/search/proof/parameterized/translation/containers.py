@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import combinations
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.search.proof.parameterized.logic.terms import (
     FALSE,
@@ -20,6 +20,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     substitute,
 )
 from dscheck.checker.search.proof.parameterized.translation.counting import add_up
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import (
     ORDER_MATTERS,
     Cell,
@@ -60,9 +61,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 )
 from dscheck.checker.search.proof.parameterized.translation.world import StateVariable
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 
 def find_table_keys(value: Value) -> Collection | None:
     if type(value) is Reference and type(root := value.root) is StateVariable:
@@ -70,7 +68,7 @@ def find_table_keys(value: Value) -> Collection | None:
     return None
 
 
-def _list_members(run: Interpreter, iterable: Value) -> Collection:
+def _list_members(run: Evaluator, iterable: Value) -> Collection:
     members = Collection(set, run.iterate(iterable, as_set=True).parts)
     require_hashable(make_tuple(*(part.value for part in members.parts)))
     return members
@@ -79,17 +77,17 @@ def _list_members(run: Interpreter, iterable: Value) -> Collection:
 # -- creation
 
 
-def make_set(run: Interpreter, cls: type, iterable: Value) -> Value:
+def make_set(run: Evaluator, cls: type, iterable: Value) -> Value:
     return run.create(Collection(cls, _list_members(run, iterable).parts))
 
 
-def make_sequence(run: Interpreter, cls: type, items: Collection) -> Value:
+def make_sequence(run: Evaluator, cls: type, items: Collection) -> Value:
     if cls is tuple:
         return make_tuple(*items.list_items()) if items.is_definite else items.with_parts(items.parts, tuple)
     return run.create(_hold(run, items.with_parts(items.parts, list)))
 
 
-def _hold(run: Interpreter, content: Collection) -> Collection:
+def _hold(run: Evaluator, content: Collection) -> Collection:
     """Return the content of a new container, whose items stay those of another."""
     return map_items(content, lambda item: run.take(item, None, len(run.binders)), content.cls)
 
@@ -130,7 +128,7 @@ def _put_entry(old: Collection, scope: Scope, key: Value, value: Value) -> Colle
     return Collection(dict, [*remaining.parts, added])
 
 
-def combine(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def combine(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     """Return the result of an operator on two containers."""
     if any(type(one) is View and one.depth is not None for one in (left, right)):
         raise Unsupported("this operation on a generator")
@@ -173,14 +171,14 @@ _SET_OPERATIONS: Final[dict[str, Callable[[Collection, Collection], list[Part]]]
 # -- changes
 
 
-def check_members(run: Interpreter, root: object, members: Collection) -> None:
+def check_members(run: Evaluator, root: object, members: Collection) -> None:
     """A set variable raises for a member that its annotation does not allow."""
     if type(root) is StateVariable and (universe := root.universe) is not None:
         require_one_type(list_part_values(members, universe))
         run.fail(neg(is_subset(members, universe)))
 
 
-def _extend(run: Interpreter, target: Reference, items: Collection, *member: Value) -> None:
+def _extend(run: Evaluator, target: Reference, items: Collection, *member: Value) -> None:
     def add_parts(old: Collection, scope: Scope) -> Collection:
         added = [
             Part(
@@ -208,7 +206,7 @@ def _drop_unused_variables(part: Part) -> Part:
     )
 
 
-def _remove(run: Interpreter, target: Reference, test: Callable[[Value, Scope], Any], *member: Value) -> None:
+def _remove(run: Evaluator, target: Reference, test: Callable[[Value, Scope], Any], *member: Value) -> None:
     if find_table_keys(target) is not None:
         raise Unsupported("the removal of a key from a table")
 
@@ -221,7 +219,7 @@ def _remove(run: Interpreter, target: Reference, test: Callable[[Value, Scope], 
     run.change(target, Mode.REMOVE, remove_items, *member)
 
 
-def set_item(run: Interpreter, target: Value, key: Value, value: Value) -> None:
+def set_item(run: Evaluator, target: Value, key: Value, value: Value) -> None:
     if type(target) is not Reference or target.cls is not dict:
         raise Unsupported("an assignment to an item of a list, or of a container that cannot change")
     require_hashable(key := strip_counter(key))
@@ -238,23 +236,23 @@ def set_item(run: Interpreter, target: Value, key: Value, value: Value) -> None:
     run.change(target, Mode.ASSIGN, lambda old, scope: _put_entry(old, scope, key, held), key, value=held)
 
 
-def _add(run: Interpreter, target: Reference, member: Value) -> None:
+def _add(run: Evaluator, target: Reference, member: Value) -> None:
     require_hashable(member)
     _extend(run, target, make_listed(set, [run.prune(member)]), member)
 
 
-def _discard(run: Interpreter, target: Reference, member: Value) -> None:
+def _discard(run: Evaluator, target: Reference, member: Value) -> None:
     require_hashable(member)
     _remove(run, target, lambda item, scope: equal(item, scope.put(member)), member)
 
 
-def _remove_member(run: Interpreter, target: Reference, member: Value) -> None:
+def _remove_member(run: Evaluator, target: Reference, member: Value) -> None:
     require_hashable(member)
     run.fail(neg(contains(run.open(target, member), member)))
     _discard(run, target, member)
 
 
-def _pop_member(run: Interpreter, target: Reference) -> Value:
+def _pop_member(run: Evaluator, target: Reference) -> Value:
     members = run.iterate(target)
     run.fail(neg(some(members)))
     member = run.find_first(members)
@@ -262,14 +260,14 @@ def _pop_member(run: Interpreter, target: Reference) -> Value:
     return member
 
 
-def _clear(run: Interpreter, target: Reference) -> None:
+def _clear(run: Evaluator, target: Reference) -> None:
     if target.cls is list:
         raise Unsupported("the method `clear` of a list")
     _remove(run, target, lambda *_: TRUE)
 
 
 @contextmanager
-def _consuming(run: Interpreter, target: Reference, iterable: Value) -> Iterator[None]:
+def _consuming(run: Evaluator, target: Reference, iterable: Value) -> Iterator[None]:
     """Python changes the target after each item, so an iterator that reads it would see those changes."""
     start = len(run.log)
     yield
@@ -278,27 +276,27 @@ def _consuming(run: Interpreter, target: Reference, iterable: Value) -> Iterator
         raise Unsupported("a generator that reads the container that it fills or empties; write a list")
 
 
-def _list_argument(run: Interpreter, target: Reference, iterable: Value) -> Collection:
+def _list_argument(run: Evaluator, target: Reference, iterable: Value) -> Collection:
     with _consuming(run, target, iterable):
         return _list_members(run, iterable)
 
 
-def _update_set(run: Interpreter, target: Reference, iterable: Value) -> None:
+def _update_set(run: Evaluator, target: Reference, iterable: Value) -> None:
     _extend(run, target, _list_argument(run, target, iterable))
 
 
-def _subtract_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
+def _subtract_in_place(run: Evaluator, target: Reference, iterable: Value) -> None:
     members = _list_argument(run, target, iterable)
     _remove(run, target, lambda item, scope: contains(scope.put(members), item))
 
 
-def _intersect_in_place(run: Interpreter, target: Reference, iterable: Value) -> None:
+def _intersect_in_place(run: Evaluator, target: Reference, iterable: Value) -> None:
     members = _list_argument(run, target, iterable)
     require_one_type(list_part_values(run.peek(target), members))
     _remove(run, target, lambda item, scope: neg(contains(scope.put(members), item)))
 
 
-def _extend_list(run: Interpreter, target: Reference, iterable: Value) -> None:
+def _extend_list(run: Evaluator, target: Reference, iterable: Value) -> None:
     if type(cell := target.root) is not Cell:
         raise Unsupported("a list in the state")
     with _consuming(run, target, iterable):
@@ -306,11 +304,11 @@ def _extend_list(run: Interpreter, target: Reference, iterable: Value) -> None:
     _extend(run, target, map_items(items, lambda item: run.take(item, cell, cell.depth)))
 
 
-def _append(run: Interpreter, target: Reference, item: Value) -> None:
+def _append(run: Evaluator, target: Reference, item: Value) -> None:
     _extend_list(run, target, make_tuple(item))
 
 
-def _update_dict(run: Interpreter, target: Reference, other: Value) -> None:
+def _update_dict(run: Evaluator, target: Reference, other: Value) -> None:
     if getattr(other, "cls", None) is not dict:
         raise Unsupported("`update` with something other than a dict")
     for part in run.open(other).renamed():
@@ -318,7 +316,7 @@ def _update_dict(run: Interpreter, target: Reference, other: Value) -> None:
             set_item(run, target, *part.value.values)
 
 
-def _pop_key(run: Interpreter, target: Reference, key: Value, default: Value = NOTHING) -> Value:
+def _pop_key(run: Evaluator, target: Reference, key: Value, default: Value = NOTHING) -> Value:
     require_hashable(key := strip_counter(key))
     is_present, value = look_up(run.open(target, key), key)
     if default is NOTHING:
@@ -327,7 +325,7 @@ def _pop_key(run: Interpreter, target: Reference, key: Value, default: Value = N
     return choice(is_present, value, default)
 
 
-def _set_default(run: Interpreter, target: Reference, key: Value, default: Value = None) -> Value:
+def _set_default(run: Evaluator, target: Reference, key: Value, default: Value = None) -> Value:
     require_hashable(key := strip_counter(key))
     with run.under(neg(contains(run.open(target, key), key))):
         if run.path is not FALSE:
@@ -338,35 +336,35 @@ def _set_default(run: Interpreter, target: Reference, key: Value, default: Value
 # -- queries
 
 
-def _get(run: Interpreter, holder: Value, key: Value, default: Value = None) -> Value:
+def _get(run: Evaluator, holder: Value, key: Value, default: Value = None) -> Value:
     require_hashable(key := strip_counter(key))
     is_present, value = look_up(run.open(holder, key), key)
     return choice(is_present, value, default)
 
 
-def _view_keys(run: Interpreter, holder: Value) -> View:
+def _view_keys(run: Evaluator, holder: Value) -> View:
     start = len(run.log)
     return run.make_view(Collection(set, list_keys(run.open(holder)).parts), start, is_iterator=False)
 
 
-def _view_values(run: Interpreter, holder: Value) -> View:
+def _view_values(run: Evaluator, holder: Value) -> View:
     start = len(run.log)
     return run.make_view(map_items(run.open(holder), lambda entry: entry.values[1]), start, is_iterator=False)
 
 
-def _view_items(run: Interpreter, holder: Value) -> View:
+def _view_items(run: Evaluator, holder: Value) -> View:
     start = len(run.log)
     view = run.make_view(Collection(list, run.open(holder).parts), start, is_iterator=False)
     view.has_entries = True
     return view
 
 
-def copy_container(run: Interpreter, holder: Value) -> Value:
+def copy_container(run: Evaluator, holder: Value) -> Value:
     return run.create(_hold(run, run.open(holder)))
 
 
 def _make_set_method(op: str) -> Callable[..., Value]:
-    def method(run: Interpreter, holder: Value, *others: Value) -> Value:
+    def method(run: Evaluator, holder: Value, *others: Value) -> Value:
         result = run.open(holder)
         for other in others:
             result = Collection(result.cls, _SET_OPERATIONS[op](result, _list_members(run, other)))
@@ -375,7 +373,7 @@ def _make_set_method(op: str) -> Callable[..., Value]:
     return method
 
 
-def _find_index(run: Interpreter, holder: Value, item: Value) -> Value:
+def _find_index(run: Evaluator, holder: Value, item: Value) -> Value:
     items, item = run.resolve(run.iterate(holder)), run.resolve(item)
     run.fail(neg(contains(items, item)))
     if (sort := find_whole_sort(items)) is not None:
@@ -387,7 +385,7 @@ def _find_index(run: Interpreter, holder: Value, item: Value) -> Value:
     return merge(options)
 
 
-def _count(run: Interpreter, holder: Value, item: Value) -> Value:
+def _count(run: Evaluator, holder: Value, item: Value) -> Value:
     item = run.resolve(item)
     return add_up(select(run.resolve(run.iterate(holder)), lambda one: equal(one, item)), lambda _: ONE)
 
@@ -431,7 +429,7 @@ _QUERIES: Final[dict[type, dict[str, Callable[..., Value]]]] = {
 
 
 def call_method(
-    run: Interpreter, holder: Value, name: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
+    run: Evaluator, holder: Value, name: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
 ) -> Value:
     """`holder` is a reference, a collection or a tuple."""
     cls = tuple if issubclass(holder.cls, tuple) else holder.cls

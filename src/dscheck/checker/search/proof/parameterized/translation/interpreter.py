@@ -11,12 +11,9 @@ from functools import cache
 from types import CodeType, FunctionType
 from typing import Any, Final, NewType
 
-from dscheck._engine import NotCompiled
 from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Locations, Node
-from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
-from dscheck.checker.rules.compiler.objects import lower_constructor
+from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Node
 from dscheck.checker.rules.python_functions import find_behavior
 from dscheck.checker.search.proof.parameterized.logic.terms import (
     BOOL,
@@ -43,12 +40,12 @@ from dscheck.checker.search.proof.parameterized.translation import (
 from dscheck.checker.search.proof.parameterized.translation.attributes import Bound
 from dscheck.checker.search.proof.parameterized.translation.constants import lift, list_record_fields, lower
 from dscheck.checker.search.proof.parameterized.translation.counting import list_distinct
-from dscheck.checker.search.proof.parameterized.translation.execution import Access, Execution, Mode, View
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator, Program
+from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode, View
 from dscheck.checker.search.proof.parameterized.translation.frames import (
     Closure,
     Exit,
     Frame,
-    Jump,
     Local,
     Slot,
     bind_arguments,
@@ -74,13 +71,10 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     make_tuple,
     merge,
     restrict,
-    truth,
     walk,
 )
-from dscheck.checker.search.proof.parameterized.translation.world import StateVariable, World
-from dscheck.checker.search.proof.parameterized.work import Work
+from dscheck.checker.search.proof.parameterized.translation.world import StateVariable
 from dscheck.common.syntax import find_definition
-from dscheck.common.user_frames import is_dscheck
 
 _MAX_CALL_DEPTH: Final = 24
 _OPERATORS: Final = {"Div": "/", "LShift": "<<", "RShift": ">>", "Invert": "~", "UAdd": "+"}
@@ -95,40 +89,13 @@ _BUILTINS: Final[dict[Any, Callable[..., Value]]] = (
 )
 
 
-class Program:
-    """The lowered functions of a model, and what all its runs share."""
-
-    def __init__(self, world: World, work: Work) -> None:
-        self.world, self.work, self.locations = world, work, Locations()
-        self._lowered: dict[Any, Function] = {}
-
-    def lower(self, function: Any, *, key: Hashable = None, as_call: bool = False) -> Function:
-        """With `as_call`, only the signature of a generator function counts."""
-        key = key or (function, as_call, None)
-        if key not in self._lowered:
-            lower_one = lower_generator_call if as_call else lower_function
-            try:
-                is_class = isinstance(function, type)
-                lowered = lower_constructor(function) if is_class else lower_one(function, self.locations)
-            except NotCompiled as error:
-                raise Unsupported(f"{function.__name__}: {error}") from None
-            self._lowered[key] = lowered
-        return self._lowered[key]
-
-    def find_user_line(self, location: int) -> tuple[str, int] | None:
-        file, line = self.locations.lines[location]
-        return None if is_dscheck(file) else (file, line)
-
-
-class Interpreter(Execution):
+class Interpreter(Evaluator):
     def __init__(self, program: Program, store: Mapping[Hashable, Value], *, is_step: bool) -> None:
-        super().__init__(store, is_step=is_step)
-        self.program, self.world, self.work = program, program.world, program.work
-        self.frame = Frame(None, None, TRUE, 0)
+        super().__init__(program, store, is_step=is_step)
         self._callers: list[Frame] = []
         self._convert_result: Callable[[Value], Value] | None = None
 
-    # -- for the other files
+    # -- what other files implement
 
     def prepare_table(self, variable: StateVariable) -> None:
         notation.prepare_table(self, variable)
@@ -143,7 +110,6 @@ class Interpreter(Execution):
         return notation.choose_item(self, items)
 
     def iterate(self, value: Value, *, as_set: bool = False) -> Collection:
-        """Return the items that a `for` loop would get. With `as_set`, they may repeat."""
         if type(value) is Union or value is NOTHING:
             options = []
             for condition, one in cases(value):
@@ -167,12 +133,6 @@ class Interpreter(Execution):
                 self.fail()
                 return make_listed(list, ())
         raise Unsupported("a loop over this value")
-
-    def is_true(self, value: Value) -> Term:
-        def convert(one: Value) -> Term:
-            return truth(one if type(one) is View and one.depth is not None else self.open(one))
-
-        return truth(self.split(value, convert))
 
     # -- statements
 
@@ -230,10 +190,6 @@ class Interpreter(Execution):
         self.frame.returns.append(Exit(self.path, value))
         self.path = FALSE
 
-    def jump(self, *, is_break: bool) -> None:
-        self.frame.jumps.append(Jump(is_break, self.path, dict(self.frame.slots)))
-        self.path = FALSE
-
     def _raise(self) -> None:
         """If `setup` raises for some parameters, then no instance has them."""
         frames = (*self._callers, self.frame) if self.world.in_setup else ()
@@ -251,7 +207,6 @@ class Interpreter(Execution):
         containers.call_method(self, holder, "pop", [key], {})
 
     def assign(self, target: Node, value: Value, *, is_temporary: bool = False) -> None:
-        """A temporary is read only on the path that has assigned it."""
         match target.op:
             case "Local" | "Captured" if is_temporary:
                 self.frame.slots[target.argument] = Local(value, TRUE, value)
@@ -268,12 +223,6 @@ class Interpreter(Execution):
                 self._locate(target).write(value)
             case _:
                 raise Unsupported(_describe(target))
-
-    def assign_local(self, position: int, value: Value) -> None:
-        frame = self.frame
-        old = frame.slots[position].value if position in frame.slots else UNBOUND
-        frame.slots[position] = Local(choice(given(self.path, frame.path), value, old), self.path, value)
-        self.log.append(Access(Mode.ASSIGN, Slot(frame, position)))
 
     def _unpack(self, value: Value, targets: Sequence[Node]) -> Value:
         items = self.iterate(value)
@@ -492,7 +441,6 @@ class Interpreter(Execution):
         arguments: Sequence[Value],
         keywords: Mapping[str, Value],
     ) -> Value:
-        """Call the translation of a built-in function, which takes the interpreter first."""
         leading = (builtin.__self__, self) if inspect.ismethod(builtin) else (self,)
         try:
             _read_signature(getattr(builtin, "__func__", builtin)).bind(*leading, *arguments, **keywords)
@@ -503,7 +451,6 @@ class Interpreter(Execution):
     def call_natively(
         self, function: Any, arguments: Sequence[Value], keywords: Mapping[str, Value]
     ) -> Value:
-        """Call a pure function in CPython, once for each combination of the arguments' cases."""
         position = next((at for at, one in enumerate(arguments) if type(one) is Union), None)
         if position is not None:
             before, after = arguments[:position], arguments[position + 1 :]
@@ -539,7 +486,6 @@ class Interpreter(Execution):
         code: CodeType | None = None,
         convert_result: Callable[[Value], Value] | None = None,
     ) -> Value:
-        """`convert_result` is applied at each `return`, before the results are merged."""
         if len(self._callers) > _MAX_CALL_DEPTH:
             raise Unsupported("recursion")
         values = bind_arguments(function, arguments, keywords, closure.defaults if closure else {})
@@ -565,11 +511,11 @@ class Interpreter(Execution):
 class _Place:
     """An attribute or an item, whose holder and key are evaluated."""
 
-    run: Interpreter
+    run: Evaluator
     holder: Value
     key: Value
-    get: Callable[[Interpreter, Value, Value], Value]
-    set: Callable[[Interpreter, Value, Value, Value], None]
+    get: Callable[[Evaluator, Value, Value], Value]
+    set: Callable[[Evaluator, Value, Value, Value], None]
 
     @property
     def is_in_variable(self) -> bool:

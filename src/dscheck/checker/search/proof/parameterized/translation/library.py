@@ -1,4 +1,4 @@
-"""Python's functions. Each takes the interpreter first. A lazy one returns its items as a list."""
+"""Python's functions. Each takes the evaluator first. A lazy one returns its items as a list."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import typing
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from enum import Enum
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.rules.compiler import handlers
 from dscheck.checker.rules.compiler.functions import format_field
@@ -46,6 +46,7 @@ from dscheck.checker.search.proof.parameterized.translation.constants import (
     lower_count,
 )
 from dscheck.checker.search.proof.parameterized.translation.counting import add_up, measure
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import Cell, Mode, View
 from dscheck.checker.search.proof.parameterized.translation.frames import Slot
 from dscheck.checker.search.proof.parameterized.translation.loops import find_least, in_any_order
@@ -80,9 +81,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 )
 from dscheck.checker.search.proof.parameterized.translation.world import multiply
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 _EMPTY: Final = make_tuple()
 _MAX_NATIVE_ITEMS: Final = 200
 
@@ -95,7 +93,7 @@ def list_few(items: Iterator[Any]) -> list[Any]:
 
 
 def call_method(
-    run: Interpreter, owner: Value, name: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
+    run: Evaluator, owner: Value, name: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
 ) -> Value:
     if type(owner) is str:
         if name.startswith("_") or not hasattr(str, name):
@@ -106,7 +104,7 @@ def call_method(
     return containers.call_method(run, owner, name, arguments, keywords)
 
 
-def _convert_parts(run: Interpreter, items: Collection, convert: Callable[[Part], Part]) -> Collection:
+def _convert_parts(run: Evaluator, items: Collection, convert: Callable[[Part], Part]) -> Collection:
     """Convert each part with its variables as binders. That must have no side effect."""
     parts, start = [], len(run.log)
     with in_any_order(run):
@@ -121,36 +119,36 @@ def _convert_parts(run: Interpreter, items: Collection, convert: Callable[[Part]
     return items.with_parts(parts, list)
 
 
-def _convert_items(run: Interpreter, items: Collection, convert: Callable[[Value], Value]) -> Collection:
+def _convert_items(run: Evaluator, items: Collection, convert: Callable[[Value], Value]) -> Collection:
     depth = len(run.binders)
     return _convert_parts(
         run, items, lambda one: one._replace(value=run.take(convert(one.value), None, depth))
     )
 
 
-def _select_items(run: Interpreter, items: Collection, test: Callable[[Value], Term]) -> Collection:
+def _select_items(run: Evaluator, items: Collection, test: Callable[[Value], Term]) -> Collection:
     return _convert_parts(
         run, items, lambda one: one._replace(condition=both(one.condition, test(one.value)))
     )
 
 
-def _call_with(run: Interpreter, function: Value, item: Value) -> Value:
+def _call_with(run: Evaluator, function: Value, item: Value) -> Value:
     return run.split(function, lambda one: item if one is None else run.call(one, [item], {}))
 
 
 # -- tests and numbers
 
 
-def _any(run: Interpreter, iterable: Value, /) -> Term:
+def _any(run: Evaluator, iterable: Value, /) -> Term:
     return some(_select_items(run, run.iterate(iterable, as_set=True), run.is_true))
 
 
-def _all(run: Interpreter, iterable: Value, /) -> Term:
+def _all(run: Evaluator, iterable: Value, /) -> Term:
     items = run.iterate(iterable, as_set=True)
     return neg(some(_select_items(run, items, lambda one: neg(run.is_true(one)))))
 
 
-def _len(run: Interpreter, sized: Value, /) -> Value:
+def _len(run: Evaluator, sized: Value, /) -> Value:
     def measure_case(value: Value) -> Value:
         if type(value) is str:
             return constant(len(value))
@@ -165,7 +163,7 @@ def _len(run: Interpreter, sized: Value, /) -> Value:
     return run.split(sized, measure_case)
 
 
-def _to_number(run: Interpreter, value: Value) -> Term:
+def _to_number(run: Evaluator, value: Value) -> Term:
     """Return an int or a bool; an int if it can be either."""
 
     def convert(one: Value) -> Value:
@@ -179,19 +177,19 @@ def _to_number(run: Interpreter, value: Value) -> Term:
     return ZERO if number is NOTHING else number
 
 
-def _sum(run: Interpreter, iterable: Value, /) -> Term:
+def _sum(run: Evaluator, iterable: Value, /) -> Term:
     items = run.iterate(iterable)
     if any(type(one) is Record for part in items.parts for _, one in cases(part.value)):
         raise Unsupported("a sum of counters; add up their `.value`")
     return add_up(_convert_items(run, items, lambda one: _to_number(run, one)), lambda number: number)
 
 
-def _abs(run: Interpreter, value: Value, /) -> Term:
+def _abs(run: Evaluator, value: Value, /) -> Term:
     number = as_int(_to_number(run, value))
     return ite(lt(number, ZERO), compute(Op.SUB, ZERO, number), number)
 
 
-def _int(run: Interpreter, value: Value = ZERO, /) -> Value:
+def _int(run: Evaluator, value: Value = ZERO, /) -> Value:
     def convert(one: Value) -> Value:
         return run.call_natively(int, [one], {}) if type(one) is str else as_int(_to_number(run, one))
 
@@ -201,7 +199,7 @@ def _int(run: Interpreter, value: Value = ZERO, /) -> Value:
 # -- first, least and greatest
 
 
-def find_first(run: Interpreter, items: Collection) -> Value:
+def find_first(run: Evaluator, items: Collection) -> Value:
     """Return the first item, if there is one. If the order is unknown, a step may get any item."""
     if not (items.is_ordered or items.is_definite):
         if not run.is_step or run.unordered_loops or run.binders or run.lazy_depth:
@@ -217,13 +215,13 @@ def find_first(run: Interpreter, items: Collection) -> Value:
     return first
 
 
-def _with_default(run: Interpreter, items: Collection, value: Value, default: Value) -> Value:
+def _with_default(run: Evaluator, items: Collection, value: Value, default: Value) -> Value:
     if default is NOTHING:
         run.fail(neg(some(items)))
     return choice(some(items), value, default)
 
 
-def _next(run: Interpreter, iterator: Value, default: Value = NOTHING, /) -> Value:
+def _next(run: Evaluator, iterator: Value, default: Value = NOTHING, /) -> Value:
     if not isinstance(iterator, Transient) or (type(iterator) is View and iterator.depth is None):
         raise Unsupported("`next` of this value")
     items = run.iterate(iterator)
@@ -237,9 +235,7 @@ def _require_total_order(ranks: list[Value]) -> None:
 
 
 def _make_extreme(is_max: bool) -> Callable[..., Value]:
-    def find_extreme(
-        run: Interpreter, *arguments: Value, key: Value = None, default: Value = NOTHING
-    ) -> Value:
+    def find_extreme(run: Evaluator, *arguments: Value, key: Value = None, default: Value = NOTHING) -> Value:
         if not arguments or (len(arguments) > 1 and default is not NOTHING):
             return run.fail()
         items = (
@@ -263,16 +259,14 @@ def _make_extreme(is_max: bool) -> Callable[..., Value]:
     return find_extreme
 
 
-def _select_unbeaten(
-    run: Interpreter, ranked: Collection, beats: Callable[[Value, Value], Term]
-) -> Collection:
+def _select_unbeaten(run: Evaluator, ranked: Collection, beats: Callable[[Value, Value], Term]) -> Collection:
     def is_unbeaten(pair: Record) -> Term:
         return neg(some(_select_items(run, ranked, lambda other: beats(other.values[0], pair.values[0]))))
 
     return _select_items(run, ranked, is_unbeaten)
 
 
-def _fold_extreme(run: Interpreter, ranked: Collection, beats: Callable[[Value, Value], Term]) -> Value:
+def _fold_extreme(run: Evaluator, ranked: Collection, beats: Callable[[Value, Value], Term]) -> Value:
     """Without a key, items that tie are equal, so their order does not matter."""
     best, has_best = NOTHING, FALSE
     for part in ranked.renamed():
@@ -287,7 +281,7 @@ def _fold_extreme(run: Interpreter, ranked: Collection, beats: Callable[[Value, 
     return best
 
 
-def _sorted(run: Interpreter, iterable: Value, /) -> Value:
+def _sorted(run: Evaluator, iterable: Value, /) -> Value:
     source = run.open(iterable) if type(iterable) is Reference else iterable
     is_set = type(source) is Collection and source.cls in (set, frozenset)
     items = run.iterate(source)
@@ -315,7 +309,7 @@ def _sorted(run: Interpreter, iterable: Value, /) -> Value:
 # -- sequences
 
 
-def _range(run: Interpreter, *arguments: Value) -> Value:
+def _range(run: Evaluator, *arguments: Value) -> Value:
     numbers = [as_int(_to_number(run, one)) for one in arguments]
     if len(numbers) not in (1, 2) or all(one.op is Op.CONSTANT for one in numbers):
         return run.call_natively(range, numbers, {})
@@ -324,7 +318,7 @@ def _range(run: Interpreter, *arguments: Value) -> Value:
     return Collection(range, [Part((item,), both(le(low, item), lt(item, high)), item)], is_ordered=True)
 
 
-def _enumerate(run: Interpreter, iterable: Value, start: Value = ZERO) -> Collection:
+def _enumerate(run: Evaluator, iterable: Value, start: Value = ZERO) -> Collection:
     items, first = run.iterate(iterable), as_int(_to_number(run, start))
     if find_whole_sort(items) is not None:
         return map_items(items, lambda node: make_tuple(add(index(node), first), node))
@@ -332,7 +326,7 @@ def _enumerate(run: Interpreter, iterable: Value, start: Value = ZERO) -> Collec
     return make_listed(list, [make_tuple(add(constant(at), first), one) for at, one in numbered])
 
 
-def _zip(run: Interpreter, *iterables: Value, strict: Value = FALSE) -> Collection:
+def _zip(run: Evaluator, *iterables: Value, strict: Value = FALSE) -> Collection:
     columns = [run.iterate(one) for one in iterables]
     nodes = next((one for one in columns if find_whole_sort(one) is not None), None)
     if nodes is None:
@@ -363,7 +357,7 @@ def _find_by_position(items: Collection, node: Term) -> tuple[Term, Value]:
     raise Unsupported("`zip` of nodes with these items")
 
 
-def _reversed(run: Interpreter, sequence: Value, /) -> Collection:
+def _reversed(run: Evaluator, sequence: Value, /) -> Collection:
     items = run.iterate(sequence)
     if isinstance(sequence, Transient | Union) or not items.is_ordered:
         raise Unsupported("`reversed` of something other than a sequence whose order is known")
@@ -371,22 +365,22 @@ def _reversed(run: Interpreter, sequence: Value, /) -> Collection:
     return Collection(list, items.parts[::-1], is_ordered=is_ordered, may_repeat=items.may_repeat)
 
 
-def _map(run: Interpreter, function: Value, iterable: Value, /) -> Collection:
+def _map(run: Evaluator, function: Value, iterable: Value, /) -> Collection:
     return _convert_items(run, run.iterate(iterable), lambda one: run.call(function, [one], {}))
 
 
-def _filter(run: Interpreter, function: Value, iterable: Value, /) -> Collection:
+def _filter(run: Evaluator, function: Value, iterable: Value, /) -> Collection:
     return _select_items(run, run.iterate(iterable), lambda one: run.is_true(_call_with(run, function, one)))
 
 
-def _product(run: Interpreter, *iterables: Value, repeat: Value = ONE) -> Collection:
+def _product(run: Evaluator, *iterables: Value, repeat: Value = ONE) -> Collection:
     factors = [run.iterate(one) for one in iterables] * lower_count(repeat)
     result = multiply(factors)
     result.is_ordered = all(one.is_definite for one in factors)
     return result
 
 
-def list_combinations(run: Interpreter, iterable: Value, size: Value, /) -> Collection:
+def list_combinations(run: Evaluator, iterable: Value, size: Value, /) -> Collection:
     items = run.iterate(iterable)
     if find_whole_sort(items) is not None and size is constant(2):
         return select(multiply([items, items]), lambda pair: lt(*map(index, pair.values)))
@@ -394,7 +388,7 @@ def list_combinations(run: Interpreter, iterable: Value, size: Value, /) -> Coll
     return make_listed(list, [make_tuple(*one) for one in chosen])
 
 
-def _permutations(run: Interpreter, iterable: Value, size: Value = None, /) -> Collection:
+def _permutations(run: Evaluator, iterable: Value, size: Value = None, /) -> Collection:
     items = run.iterate(iterable).list_items()
     chosen = list_few(itertools.permutations(items, None if size is None else lower_count(size)))
     return make_listed(list, [make_tuple(*one) for one in chosen])
@@ -403,14 +397,14 @@ def _permutations(run: Interpreter, iterable: Value, size: Value = None, /) -> C
 # -- dicts and records
 
 
-def open_dict(run: Interpreter, value: Value) -> Collection:
+def open_dict(run: Evaluator, value: Value) -> Collection:
     if type(value) not in (Reference, Collection) or value.cls is not dict:
         raise Unsupported("this value as a dict")
     content: Collection = run.open(value)
     return content
 
 
-def list_keywords(run: Interpreter, value: Value) -> dict[str, Value]:
+def list_keywords(run: Evaluator, value: Value) -> dict[str, Value]:
     parts = open_dict(run, value).parts
     if any(
         one.variables or one.condition is not TRUE or type(one.value.values[0]) is not str for one in parts
@@ -419,7 +413,7 @@ def list_keywords(run: Interpreter, value: Value) -> dict[str, Value]:
     return dict(part.value.values for part in parts)
 
 
-def _dict(run: Interpreter, source: Value = _EMPTY, /) -> Value:
+def _dict(run: Evaluator, source: Value = _EMPTY, /) -> Value:
     if getattr(source, "cls", None) is dict:
         return containers.copy_container(run, source)
     pairs = run.iterate(source)
@@ -430,13 +424,13 @@ def _dict(run: Interpreter, source: Value = _EMPTY, /) -> Value:
     return containers.copy_container(run, containers.build_dict(pairs))
 
 
-def _from_keys(run: Interpreter, keys: Value, value: Value = None, /) -> Value:
+def _from_keys(run: Evaluator, keys: Value, value: Value = None, /) -> Value:
     pairs = map_items(run.iterate(keys), lambda key: make_tuple(key, value))
     pairs.is_ordered = True  # all values are the same
     return containers.copy_container(run, containers.build_dict(pairs))
 
 
-def replace_fields(run: Interpreter, record: Value, /, **changes: Value) -> Value:
+def replace_fields(run: Evaluator, record: Value, /, **changes: Value) -> Value:
     def convert(one: Value) -> Value:
         if one is None:
             return run.fail()
@@ -447,14 +441,14 @@ def replace_fields(run: Interpreter, record: Value, /, **changes: Value) -> Valu
     return run.split(record, convert)
 
 
-def _replace_dataclass(run: Interpreter, record: Value, /, **changes: Value) -> Value:
+def _replace_dataclass(run: Evaluator, record: Value, /, **changes: Value) -> Value:
     if any(type(one) is Record and one.is_tuple for _, one in cases(record)):
         raise Unsupported("`replace` of a tuple")
     return replace_fields(run, record, **changes)
 
 
 def _make_copy(is_deep: bool) -> Callable[..., Value]:
-    def convert(run: Interpreter, value: Value) -> Value:
+    def convert(run: Evaluator, value: Value) -> Value:
         if value is MODEL or is_node(value) or isinstance(value, Transient):
             raise Unsupported("a copy of a node, the model or a generator")
         if any(type(one) is object for one in walk(run.resolve(value) if is_deep else value)):
@@ -474,7 +468,7 @@ def _make_copy(is_deep: bool) -> Callable[..., Value]:
 # -- classes
 
 
-def is_instance(run: Interpreter, value: Value, classes: Value, /) -> Term:
+def is_instance(run: Evaluator, value: Value, classes: Value, /) -> Term:
     def lower_classes(one: Value) -> Any:
         if type(one) is Record and one.is_tuple:
             return tuple(map(lower_classes, one.values))
@@ -492,7 +486,7 @@ def is_instance(run: Interpreter, value: Value, classes: Value, /) -> Term:
     return truth(run.split_pair(value, classes, test))
 
 
-def _type(run: Interpreter, value: Value, /) -> Value:
+def _type(run: Evaluator, value: Value, /) -> Value:
     def convert(one: Value) -> Value:
         if type(one) in (Reference, Collection):
             raise Unsupported("the type of a container")
@@ -501,11 +495,11 @@ def _type(run: Interpreter, value: Value, /) -> Value:
     return run.split(value, convert)
 
 
-def _get_named(run: Interpreter, owner: Value, name: Value, /) -> Value:
+def _get_named(run: Evaluator, owner: Value, name: Value, /) -> Value:
     return run.split_pair(owner, name, lambda one, text: get_attribute(run, one, str(lower(text))))
 
 
-def _lacks_key(run: Interpreter, holder: Value, key: Value, /) -> Value:
+def _lacks_key(run: Evaluator, holder: Value, key: Value, /) -> Value:
     def test(one: Value) -> Term:
         if getattr(one, "cls", None) is not dict or containers.find_table_keys(one) is not None:
             return FALSE
@@ -515,7 +509,7 @@ def _lacks_key(run: Interpreter, holder: Value, key: Value, /) -> Value:
     return run.split(holder, test)
 
 
-def _format(run: Interpreter, *arguments: Value) -> Value:
+def _format(run: Evaluator, *arguments: Value) -> Value:
     if any(isinstance(one, Enum) for _, one in cases(arguments[0])):
         raise Unsupported("a member of an enum in an f-string")
     return run.call_natively(format_field, arguments, {})

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import combinations, product
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from dscheck.checker.rules.compiler.code import Node
 from dscheck.checker.search.proof.parameterized.logic.terms import (
@@ -34,6 +34,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     substitute,
     variable,
 )
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import (
     ANY_MEMBER,
     GUARD,
@@ -63,14 +64,11 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     walk,
 )
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 _MAX_PATHS: Final = 120
 """The most iterations of a `while` loop, on all its paths together."""
 
 
-def run_for(run: Interpreter, node: Node) -> None:
+def run_for(run: Evaluator, node: Node) -> None:
     target, iterable, body, otherwise = node.children
     source, frame = run.evaluate(iterable), run.frame
     start = len(run.log)
@@ -113,7 +111,7 @@ def _require_unchanged(source: Value, reads: list[Access], parts: list[Part], ac
 
 
 @contextmanager
-def in_any_order(run: Interpreter, *, may_repeat: bool = False) -> Iterator[None]:
+def in_any_order(run: Evaluator, *, may_repeat: bool = False) -> Iterator[None]:
     outer = run.unordered_loops, run.is_repeating
     run.unordered_loops += 1
     run.is_repeating |= may_repeat
@@ -121,7 +119,7 @@ def in_any_order(run: Interpreter, *, may_repeat: bool = False) -> Iterator[None
     run.unordered_loops, run.is_repeating = outer
 
 
-def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: list[Part]) -> None:
+def _run_in_parallel(run: Evaluator, node: Node, items: Collection, parts: list[Part]) -> None:
     target, _, body, _ = node.children
     frame, start, assigned = run.frame, len(run.log), sorted(set(_list_assigned(node)))
     iterations, exits, before = [], [], dict(frame.slots)
@@ -157,7 +155,7 @@ def _list_assigned(node: Node, is_target: bool = False) -> Iterator[int]:
         yield from _list_assigned(child, is_child_target or (is_target and node.op in ("Tuple", "Star")))
 
 
-def _forget_locals(run: Interpreter, positions: Sequence[int], before: Slots) -> None:
+def _forget_locals(run: Evaluator, positions: Sequence[int], before: Slots) -> None:
     """The paths that skip the loop keep their values from before it, which mention no binder."""
     run.frame.slots = dict(before)
     for position in positions:
@@ -207,7 +205,7 @@ def _is_uniform(value: Value, variables: Sequence[Term]) -> bool:
     return not has_identity and find_free(value).isdisjoint(variables)
 
 
-def _close_returns(run: Interpreter, exits: list[tuple[Part, Exit]], *, is_ordered: bool) -> list[Exit]:
+def _close_returns(run: Evaluator, exits: list[tuple[Part, Exit]], *, is_ordered: bool) -> list[Exit]:
     """Return the `return` statements of all iterations, without the binders."""
     if not exits:
         return []
@@ -233,7 +231,7 @@ def find_least(variables: Sequence[Term], condition: Term) -> Term:
     return least
 
 
-def run_while(run: Interpreter, node: Node) -> None:
+def run_while(run: Evaluator, node: Node) -> None:
     """Each path through the body continues separately, so that the constants in its locals stay constants."""
     test, body, otherwise = node.children
     if otherwise.op != "Block" or otherwise.children:
@@ -276,7 +274,7 @@ def _merge_locals(options: Sequence[tuple[Term, Slots]]) -> Slots:
     return merged
 
 
-def collect(run: Interpreter, node: Node) -> Collection:
+def collect(run: Evaluator, node: Node) -> Collection:
     """Return the items of a comprehension, as a list."""
     start, depth = len(run.log), len(run.binders)
     result = Collection(list, (), is_ordered=True)
@@ -291,7 +289,7 @@ def collect(run: Interpreter, node: Node) -> Collection:
     return result
 
 
-def _collect_clause(run: Interpreter, clause: Node, outer: Part, result: Collection, depth: int) -> None:
+def _collect_clause(run: Evaluator, clause: Node, outer: Part, result: Collection, depth: int) -> None:
     if run.path is FALSE:
         return
     if clause.op == "Yield":

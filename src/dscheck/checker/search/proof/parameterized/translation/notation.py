@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 from inspect import getattr_static
-from typing import TYPE_CHECKING, Any, Final, get_args
+from typing import Any, Final, get_args
 
 from dscheck._engine import NodeBase
 from dscheck.checker.notation.actions import choose, require
@@ -54,6 +54,7 @@ from dscheck.checker.search.proof.parameterized.translation.attributes import (
 )
 from dscheck.checker.search.proof.parameterized.translation.constants import lift, list_record_fields
 from dscheck.checker.search.proof.parameterized.translation.counting import list_distinct
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode, Scope
 from dscheck.checker.search.proof.parameterized.translation.library import list_combinations, replace_fields
 from dscheck.checker.search.proof.parameterized.translation.operators import is_node
@@ -80,9 +81,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 from dscheck.checker.search.proof.parameterized.translation.world import Channel, Nodes, StateVariable
 from dscheck.common.annotations import unwrap
 from dscheck.common.user_frames import is_service_class
-
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
 
 TRANSLATED: Final = (Model.setup, Model.is_majority, Node.reply, Node.broadcast)
 """The functions of dscheck that are translated like a model's."""
@@ -116,7 +114,7 @@ def require_plain(cls: type) -> None:
             raise Unsupported(f"{cls.__name__}.{name}, which overrides a member of {base.__name__}", cls)
 
 
-def declare_variables(run: Interpreter, group: Nodes | None) -> None:
+def declare_variables(run: Evaluator, group: Nodes | None) -> None:
     cls = group.cls if group else type(run.world.model)
     require_plain(cls)
     for name, declaration in variables_of(cls).items():
@@ -155,13 +153,13 @@ def find_initial(declared: StateVariable) -> Value:
     return strip_counter(value)
 
 
-def _resolve_type(run: Interpreter, declared: StateVariable) -> Any:
+def _resolve_type(run: Evaluator, declared: StateVariable) -> Any:
     model = run.world.model
     cls = declared.nodes.cls if declared.nodes else type(model)
     return resolve_variable(cls, declared.name, type(model), model.layout.domains)
 
 
-def prepare_table(run: Interpreter, declared: StateVariable) -> None:
+def prepare_table(run: Evaluator, declared: StateVariable) -> None:
     """List the keys of a table at its first use, since `setup` creates them after the variable."""
     table = declared.declaration
     if not isinstance(table, TableVariable) or declared.keys is not None:
@@ -182,7 +180,7 @@ def _list_limits(annotation: Any) -> tuple[Any, ...]:
     return get_args(annotation) if unwrap(annotation) is annotation else ()
 
 
-def finish_variable(run: Interpreter, declared: StateVariable) -> None:
+def finish_variable(run: Evaluator, declared: StateVariable) -> None:
     """After `setup`: find which members a set allows, and check its initial ones."""
     prepare_table(run, declared)
     table = declared.declaration if isinstance(declared.declaration, TableVariable) else None
@@ -200,7 +198,7 @@ def finish_variable(run: Interpreter, declared: StateVariable) -> None:
         run.split(run.store[declared], lambda value: coerce(run, declared, declared.declaration, value))
 
 
-def _require_plain_setup(run: Interpreter, owner: Value, name: str) -> None:
+def _require_plain_setup(run: Evaluator, owner: Value, name: str) -> None:
     is_unconditional = implies(both(*run.world.assumptions), run.path) is TRUE
     if owner is not MODEL or not run.world.in_setup or run.unordered_loops or not is_unconditional:
         raise Unsupported(f"`{name}` in a loop, or under a condition")
@@ -208,7 +206,7 @@ def _require_plain_setup(run: Interpreter, owner: Value, name: str) -> None:
         raise Unsupported(f"`{name}` after the first use of a table")
 
 
-def _make(run: Interpreter, owner: Value, kind: Value, count: Value, prefix: Value) -> Value:
+def _make(run: Evaluator, owner: Value, kind: Value, count: Value, prefix: Value) -> Value:
     _require_plain_setup(run, owner, "make")
     is_count = type(count) is Term and count.sort is INT and not count.free and not count.depth
     if not (isinstance(kind, type) and issubclass(kind, Node) and is_count and type(prefix) is str):
@@ -227,7 +225,7 @@ def _make(run: Interpreter, owner: Value, kind: Value, count: Value, prefix: Val
     return Collection(list, group.list_all(), is_ordered=True)
 
 
-def _declare_domain(run: Interpreter, owner: Value, kind: Value, members: Value) -> None:
+def _declare_domain(run: Evaluator, owner: Value, kind: Value, members: Value) -> None:
     _require_plain_setup(run, owner, "domain")
     values = Collection(set, run.iterate(members).parts)
     if find_free(values) or kind in run.world.domains or kind not in run.world.model.layout.domains:
@@ -240,23 +238,23 @@ def _declare_domain(run: Interpreter, owner: Value, kind: Value, members: Value)
 # -- nodes
 
 
-def _list_nodes(run: Interpreter, _: Value, kind: Value) -> Value:
+def _list_nodes(run: Evaluator, _: Value, kind: Value) -> Value:
     if not (isinstance(kind, type) and issubclass(kind, Node)):
         raise Unsupported("`all` of something other than a class of nodes")
     return run.world.list_nodes(kind)
 
 
-def _list_pairs(run: Interpreter, owner: Value, kind: Value) -> Value:
+def _list_pairs(run: Evaluator, owner: Value, kind: Value) -> Value:
     return list_combinations(run, _list_nodes(run, owner, kind), constant(2))
 
 
-def _list_peers(run: Interpreter, node: Term) -> Value:
+def _list_peers(run: Evaluator, node: Term) -> Value:
     classes = {group.cls for group in run.world.groups}
     cls = next(base for base in reversed(run.world.find_group(node.sort).cls.__mro__) if base in classes)
     return select(run.world.list_nodes(cls), lambda other: neg(equal(other, node)))
 
 
-def is_up(run: Interpreter, values: Sequence[Value]) -> Term:
+def is_up(run: Evaluator, values: Sequence[Value]) -> Term:
     """Return whether the nodes among some values are up."""
     nodes = [(condition, one) for value in values for condition, one in cases(value) if is_node(one)]
     return both(*(either(neg(condition), get_attribute(run, one, UP)) for condition, one in nodes))
@@ -265,7 +263,7 @@ def is_up(run: Interpreter, values: Sequence[Value]) -> Term:
 # -- guards, choices and counters
 
 
-def _require(run: Interpreter, condition: Value) -> None:
+def _require(run: Evaluator, condition: Value) -> None:
     def convert(one: Value) -> Term:
         is_variable = type(one) is Reference and type(one.root) is StateVariable
         is_tuple = type(one) is Record and one.cls is tuple
@@ -283,13 +281,13 @@ def _require(run: Interpreter, condition: Value) -> None:
     run.require(run.is_true(run.split(condition, convert)))
 
 
-def _choose(run: Interpreter, options: Value) -> Value:
+def _choose(run: Evaluator, options: Value) -> Value:
     if not run.is_step or any(isinstance(one, str) for _, one in cases(options)):
         raise Unsupported("`choose` in a property, or among the letters of a text")
     return choose_item(run, run.iterate(options, as_set=True))
 
 
-def choose_item(run: Interpreter, items: Collection) -> Value:
+def choose_item(run: Evaluator, items: Collection) -> Value:
     parts = list(items.renamed())
     if run.binders:
         tests = _choose_for_each_node(run, parts)
@@ -301,7 +299,7 @@ def choose_item(run: Interpreter, items: Collection) -> Value:
     return merge((test, part.value) for test, part in zip(tests, parts, strict=True))
 
 
-def _choose_for_each_node(run: Interpreter, parts: list[Part]) -> list[Term]:
+def _choose_for_each_node(run: Evaluator, parts: list[Part]) -> list[Term]:
     """Each option but the last has a subset: the nodes that take it, unless they take an earlier one."""
     node = run.binders[0]
     if len(run.binders) > 1 or node.sort.kind is not SortKind.NODE or any(part.variables for part in parts):
@@ -315,7 +313,7 @@ def _choose_for_each_node(run: Interpreter, parts: list[Part]) -> list[Term]:
 
 
 def change_counter(
-    run: Interpreter, place: Any, method: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
+    run: Evaluator, place: Any, method: str, arguments: Sequence[Value], keywords: Mapping[str, Value]
 ) -> None:
     amount = arguments[0] if arguments else ONE if method == "add" else ZERO
     is_int = type(amount) is Term and amount.sort is INT
@@ -327,7 +325,7 @@ def change_counter(
 # -- messages
 
 
-def _send(run: Interpreter, node: Value, to: Value, m: Value) -> None:
+def _send(run: Evaluator, node: Value, to: Value, m: Value) -> None:
     def send_case(destination: Value, message: Value) -> None:
         is_message = (
             type(message) is Record and isinstance(message.cls, type) and issubclass(message.cls, Message)
@@ -355,7 +353,7 @@ def _send(run: Interpreter, node: Value, to: Value, m: Value) -> None:
     run.split_pair(to, m, send_case)
 
 
-def _list_in_flight(run: Interpreter, _: Value, kind: Value, /, **wanted: Value) -> Value:
+def _list_in_flight(run: Evaluator, _: Value, kind: Value, /, **wanted: Value) -> Value:
     fields = list_record_fields(kind) if isinstance(kind, type) and issubclass(kind, Message) else None
     if fields is None or not wanted.keys() <= {*fields} or run.world.in_setup:
         raise Unsupported("this use of `in_flight`")
@@ -374,7 +372,7 @@ def _list_in_flight(run: Interpreter, _: Value, kind: Value, /, **wanted: Value)
     return view
 
 
-def _declare_each(run: Interpreter, value: Value) -> Record:
+def _declare_each(run: Evaluator, value: Value) -> Record:
     if isinstance(value, Transient):
         raise Unsupported("`each` of a generator")
     return Record(Each, (value,))

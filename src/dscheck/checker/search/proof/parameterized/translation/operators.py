@@ -6,7 +6,7 @@ import operator
 from enum import Enum
 from itertools import product
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.messages import Message
@@ -34,6 +34,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 from dscheck.checker.search.proof.parameterized.translation import containers
 from dscheck.checker.search.proof.parameterized.translation.constants import lift, lower
 from dscheck.checker.search.proof.parameterized.translation.counting import simplify_comparison
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import View
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
@@ -58,9 +59,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     strip_counter,
     truth,
 )
-
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
 
 COMPARISONS: Final = ("Eq", "NotEq", "Lt", "LtE", "Gt", "GtE", "Is", "IsNot", "In", "NotIn")
 BINARY: Final[dict[str, Any]] = {
@@ -93,7 +91,7 @@ def is_node(value: Value) -> bool:
     return type(value) is Term and value.sort.kind is SortKind.NODE
 
 
-def compare(run: Interpreter, op: str, left: Value, right: Value) -> Term:
+def compare(run: Evaluator, op: str, left: Value, right: Value) -> Term:
     if op in _NEGATIONS:
         return neg(compare(run, _NEGATIONS[op], left, right))
     if op == "Is":
@@ -109,7 +107,7 @@ def compare(run: Interpreter, op: str, left: Value, right: Value) -> Term:
     return is_less(run, left, right, or_equal=op in ("LtE", "GtE"))
 
 
-def _simplify(run: Interpreter, test: Term) -> Term:
+def _simplify(run: Evaluator, test: Term) -> Term:
     return simplify_comparison(test, run.world, run.work) if test.depth else test
 
 
@@ -126,7 +124,7 @@ def _is_identical(left: Value, right: Value) -> Term:
     return constant(left is right)
 
 
-def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
+def _is_in(run: Evaluator, item: Value, holder: Value) -> Value:
     if type(holder) is str:
         return run.split(item, lambda one: run.call_natively(operator.contains, [holder, one], {}))
     if isinstance(holder, Enum | type):
@@ -142,7 +140,7 @@ def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
     return contains(run.resolve(run.iterate(holder)), run.resolve(item))
 
 
-def _address_like_network(run: Interpreter, message: Value) -> Value:
+def _address_like_network(run: Evaluator, message: Value) -> Value:
     """Treat the source and destination as `InFlight.__contains__` does."""
     if type(message) is not Record or type(message.cls) is Site or not issubclass(message.cls, Message):
         return message
@@ -152,7 +150,7 @@ def _address_like_network(run: Interpreter, message: Value) -> Value:
     return Record(message.cls, (None if is_anonymous else source, destination, *fields))
 
 
-def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = False) -> Term:
+def is_less(run: Evaluator, left: Value, right: Value, *, or_equal: bool = False) -> Term:
     """The operands are resolved.
 
     The result is false where Python raises, and off the path. So it has no cycle in any state, and a finite
@@ -186,9 +184,7 @@ def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = Fal
     return either(*results)
 
 
-def _is_tuple_less(
-    run: Interpreter, left: tuple[Value, ...], right: tuple[Value, ...], or_equal: bool
-) -> Term:
+def _is_tuple_less(run: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...], or_equal: bool) -> Term:
     if not left or not right:
         return constant(bool(right) or (or_equal and not left))
     differs, first, rest = neg(equal(left[0], right[0])), FALSE, FALSE
@@ -201,11 +197,11 @@ def _is_tuple_less(
     return ite(differs, first, rest)
 
 
-def operate(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def operate(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     return run.split_pair(left, right, lambda one, other: _operate_on_cases(run, op, one, other))
 
 
-def operate_in_place(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def operate_in_place(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     def operate_on_cases(one: Value, other: Value) -> Value:
         if type(one) not in (Reference, Collection) or one.cls not in MUTABLE:
             return _operate_on_cases(run, op, one, other)
@@ -218,7 +214,7 @@ def operate_in_place(run: Interpreter, op: str, left: Value, right: Value) -> Va
     return run.split_pair(left, right, operate_on_cases)
 
 
-def _operate_on_cases(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def _operate_on_cases(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     if left is None or right is None:
         return _join_types(op, left, right) or run.fail()
     one, other = strip_counter(left), strip_counter(right)
@@ -242,7 +238,7 @@ def _refuse_views(*operands: Value) -> None:
         raise Unsupported("this operation on a generator or a view")
 
 
-def _compute(run: Interpreter, op: str, left: Term, right: Term) -> Term | None:
+def _compute(run: Evaluator, op: str, left: Term, right: Term) -> Term | None:
     if op in _ARITHMETIC:
         if op in ("FloorDiv", "Mod"):
             run.fail(le(as_int(right), ZERO))

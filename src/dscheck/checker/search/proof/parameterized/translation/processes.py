@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from inspect import isgeneratorfunction
 from itertools import pairwise
 from types import FunctionType, UnionType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.processes import generators
 from dscheck.checker.notation.processes.instances import Process
@@ -31,6 +31,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 )
 from dscheck.checker.search.proof.parameterized.translation.attributes import Bound, find_class
 from dscheck.checker.search.proof.parameterized.translation.constants import lift
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode
 from dscheck.checker.search.proof.parameterized.translation.frames import bind_arguments
 from dscheck.checker.search.proof.parameterized.translation.loops import find_least
@@ -55,9 +56,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 )
 from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable, is_any_node
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 LOOP: Final = Site(generators.begin_loop, 0, 0, ("remaining",))
 """The class of the frame of a loop."""
 
@@ -72,12 +70,12 @@ class Unstarted(Transient):
     depth: int
     is_used: bool = False
 
-    def use(self, run: Interpreter) -> None:
+    def use(self, run: Evaluator) -> None:
         if self.is_used or self.depth != len(run.binders):
             raise Unsupported("a generator that is used more than once")
         self.is_used = True
 
-    def start(self, run: Interpreter) -> Value:
+    def start(self, run: Evaluator) -> Value:
         """Return its items, for a caller that does not pause."""
         self.use(run)
         lowered = run.program.lower(self.function)
@@ -90,9 +88,7 @@ class Resume(Transient):
 
     function: FunctionType
 
-    def run(
-        self, run: Interpreter, _: Value, model: Value, frame: Value, sent: Value, thrown: Value
-    ) -> Value:
+    def run(self, run: Evaluator, _: Value, model: Value, frame: Value, sent: Value, thrown: Value) -> Value:
         if self.function is LOOP.function:
             return run.split(frame, lambda one: _continue_loop(one) if one is not None else run.fail())
 
@@ -126,7 +122,7 @@ def _drop_ended(helper: Record) -> Record:
 
 
 def _resume(
-    run: Interpreter,
+    run: Evaluator,
     function: FunctionType,
     arguments: Sequence[Value],
     convert: Callable[[Record], Value],
@@ -146,7 +142,7 @@ def _resume(
     return run.split(frame, resume_at)
 
 
-def _make_copyable(run: Interpreter, generator: Value) -> Value:
+def _make_copyable(run: Evaluator, generator: Value) -> Value:
     if type(generator) is not Unstarted:
         raise Unsupported("`yield from` of something other than a method or a global function")
     generator.use(run)
@@ -155,7 +151,7 @@ def _make_copyable(run: Interpreter, generator: Value) -> Value:
     return run.fail() if values is None else make_tuple(generator.function, make_tuple(ZERO, *values))
 
 
-def _begin_loop(run: Interpreter, iterable: Value) -> Value:
+def _begin_loop(run: Evaluator, iterable: Value) -> Value:
     is_live = type(iterable) is Reference and not getattr(iterable.root, "is_constant", False)
     if isinstance(iterable, Transient) or (is_live and iterable.cls is not list):
         raise Unsupported("a loop over an iterator that pauses")
@@ -188,7 +184,7 @@ def _continue_loop(frame: Record) -> Value:
 # -- processes
 
 
-def declare_process(run: Interpreter, process: Process) -> None:
+def declare_process(run: Evaluator, process: Process) -> None:
     """Add the variable of a process to the model, or to each group of nodes that runs it."""
     if process.is_table or process.is_coroutine or process.makes_calls:
         raise Unsupported(
@@ -218,7 +214,7 @@ def find_start(process: Process) -> Record:
 
 
 def advance(
-    run: Interpreter, declared: StateVariable, node: Sequence[Term], paused: Record, sent: Value
+    run: Evaluator, declared: StateVariable, node: Sequence[Term], paused: Record, sent: Value
 ) -> None:
     """Take one step of a process, from one site. `node` is empty for a process of the model."""
     process = declared.process
@@ -244,7 +240,7 @@ def advance(
     )
 
 
-def _find_position(run: Interpreter, declared: StateVariable, yielded: Value) -> Position:
+def _find_position(run: Evaluator, declared: StateVariable, yielded: Value) -> Position:
     process, group = declared.process, declared.nodes
     parts = yielded.values if type(yielded) is Record and yielded.cls is tuple else (yielded,)
     position = None
@@ -265,7 +261,7 @@ def read_frame(method: Any, *arguments: Any) -> Any:
     raise NotImplementedError
 
 
-def _read_frame(run: Interpreter, method: Value, *arguments: Value) -> Value:
+def _read_frame(run: Evaluator, method: Value, *arguments: Value) -> Value:
     if type(method) is not Bound:
         raise Unsupported("`at` with this process")
     nodes = [one for one in (method.owner, *arguments) if one is not MODEL]
@@ -283,7 +279,7 @@ def _read_frame(run: Interpreter, method: Value, *arguments: Value) -> Value:
     return run.split(nodes[0] if nodes else MODEL, read)
 
 
-def _is_at(run: Interpreter, position: Value, owner: Value, method: Value, *arguments: Value) -> Value:
+def _is_at(run: Evaluator, position: Value, owner: Value, method: Value, *arguments: Value) -> Value:
     parts = [position] if type(position) is str else [one.value for one in run.iterate(position).parts]
     is_fixed = type(position) is str or all(
         one.condition is constant(True) for one in run.iterate(position).parts

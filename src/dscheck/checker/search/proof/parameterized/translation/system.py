@@ -39,8 +39,9 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 )
 from dscheck.checker.search.proof.parameterized.translation import notation, processes
 from dscheck.checker.search.proof.parameterized.translation.constants import lift
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Program
 from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode
-from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter, Program
+from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.shapes import (
     Shape,
