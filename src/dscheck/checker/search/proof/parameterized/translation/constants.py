@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Hashable
 from enum import Enum, EnumType, Flag
 from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType, UnionType
-from typing import Any, Final, NewType, cast
+from typing import Any, Final, NewType
 
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.tables import Each
@@ -32,7 +31,7 @@ _MAX_INT: Final = 2**24
 
 def list_record_fields(cls: Any) -> tuple[str, ...] | None:
     """Return the fields of a class of immutable records without special methods; None for any other class."""
-    if not isinstance(cls, type) or (fields := list_fields(cast(Hashable, cls))) is None:
+    if not isinstance(cls, type) or (fields := list_fields(cls)) is None:
         return None
     is_frozen = issubclass(cls, tuple) or vars(cls)["__dataclass_params__"].frozen
     return fields if is_frozen and not hasattr(cls, "__getattr__") else None
@@ -40,7 +39,7 @@ def list_record_fields(cls: Any) -> tuple[str, ...] | None:
 
 def lift(value: Any) -> Value:
     """Return the symbolic value of a constant. A container becomes a snapshot."""
-    cls = type(value)
+    cls: Any = type(value)
     if cls is bool or (cls is int and abs(value) < _MAX_INT):
         return constant(value)
     if cls in _ATOMS or cls is type or (isinstance(value, type) and _is_plain_class(value)):
