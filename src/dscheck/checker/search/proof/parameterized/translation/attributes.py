@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import Enum, EnumType
 from functools import cached_property
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.tables import Each
@@ -37,6 +37,7 @@ from dscheck.checker.search.proof.parameterized.translation.containers import (
     check_members,
     make_sequence,
 )
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode
 from dscheck.checker.search.proof.parameterized.translation.operators import is_node, is_number
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
@@ -52,7 +53,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     Site,
     Transient,
     Value,
-    equal,
     find_whole_sort,
     is_subset,
     list_keys,
@@ -64,11 +64,9 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     require_hashable,
     select,
     strip_counter,
+    walk,
 )
 from dscheck.checker.search.proof.parameterized.translation.world import Nodes, StateVariable
-
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
 
 _MISSING: Final = object()
 _PUBLIC_CONSTANTS: Final = ("network", "_is_anonymous")
@@ -88,7 +86,7 @@ class Super(Transient):
     owner: Value
 
 
-def find_class(run: Interpreter, value: Value) -> type:
+def find_class(run: Evaluator, value: Value) -> type:
     match value:
         case Term() if is_node(value):
             return run.world.find_group(value.sort).cls
@@ -103,25 +101,29 @@ def find_class(run: Interpreter, value: Value) -> type:
             return type(run.world.model)
         case _ if not isinstance(value, Transient | Record):
             return type(value)
-    raise Unsupported("the class of a counter, a generator or a function")
+    raise Unsupported("the class of a counter, an iterator or a function, or a loop over one that pauses")
 
 
 # -- reading
 
 
-def get_attribute(run: Interpreter, owner: Value, name: str) -> Value:
+def get_attribute(run: Evaluator, owner: Value, name: str) -> Value:
     match owner:
         case None:
             return run.fail()
         case Super():
             bases = find_class(run, owner.owner).__mro__
+            if owner.cls not in bases:
+                raise Unsupported("`super` in a class method")
             return _get_from_class(run, bases[bases.index(owner.cls) + 1 :], owner.owner, name)
         case Record():
             return _get_from_record(run, owner, name)
         case Reference() | Collection() | str() if not isinstance(owner, Enum):
+            if not inspect.isroutine(getattr(find_class(run, owner), name, None)):
+                raise Unsupported(f"the attribute `{name}` of a text or a container")
             return Bound(name, owner)
         case ModuleType():
-            return lift(vars(owner).get(name, _MISSING)) if name in vars(owner) else run.fail()
+            return lift(vars(owner)[name]) if name in vars(owner) else run.fail()
         case type():
             return _get_of_class(run, owner, name)
         case Enum():
@@ -140,11 +142,11 @@ def _list_own(member: Enum) -> list[type]:
     return [base for base in type(member).__mro__ if base.__module__ not in ("enum", "builtins")]
 
 
-def _locate(run: Interpreter, owner: Value) -> tuple[Nodes | None, tuple[Value, ...]]:
+def _locate(run: Evaluator, owner: Value) -> tuple[Nodes | None, tuple[Value, ...]]:
     return (None, ()) if owner is MODEL else (run.world.find_group(owner.sort), (owner,))
 
 
-def _get_from_owner(run: Interpreter, owner: Value, name: str) -> Value:
+def _get_from_owner(run: Evaluator, owner: Value, name: str) -> Value:
     group, selector = _locate(run, owner)
     if (variable := run.world.variables.get((group, name))) is not None:
         run.prepare_table(variable)
@@ -155,7 +157,7 @@ def _get_from_owner(run: Interpreter, owner: Value, name: str) -> Value:
     return _get_from_class(run, find_class(run, owner).__mro__, owner, name)
 
 
-def _get_from_record(run: Interpreter, record: Record, name: str) -> Value:
+def _get_from_record(run: Evaluator, record: Record, name: str) -> Value:
     cls = record.cls
     if type(cls) is Site:
         if name in cls.names:
@@ -173,7 +175,7 @@ def _get_from_record(run: Interpreter, record: Record, name: str) -> Value:
     return _get_from_class(run, cls.__mro__, record, name)
 
 
-def _get_from_class(run: Interpreter, bases: Any, owner: Value, name: str) -> Value:
+def _get_from_class(run: Evaluator, bases: Any, owner: Value, name: str) -> Value:
     holder = next((base for base in bases if name in vars(base)), None)
     if holder is None:
         raise Unsupported(f"the attribute `{name}`")
@@ -195,7 +197,7 @@ def _get_from_class(run: Interpreter, bases: Any, owner: Value, name: str) -> Va
     return lift(found)
 
 
-def _get_of_class(run: Interpreter, cls: type, name: str) -> Value:
+def _get_of_class(run: Evaluator, cls: type, name: str) -> Value:
     if isinstance(cls, EnumType) and name in cls.__members__:
         return lift(cls.__members__[name])
     if cls.__module__ in ("builtins", "itertools") or name == "__name__":
@@ -208,7 +210,7 @@ def _get_of_class(run: Interpreter, cls: type, name: str) -> Value:
     return run.fail() if found is _MISSING else lift(found)
 
 
-def get_item(run: Interpreter, holder: Value, key: Value) -> Value:
+def get_item(run: Evaluator, holder: Value, key: Value) -> Value:
     if holder is None:
         return run.fail()
     key = strip_counter(key)
@@ -223,7 +225,7 @@ def get_item(run: Interpreter, holder: Value, key: Value) -> Value:
     return run.split(key, lambda one: _get_at(run, items, as_int(one)) if is_number(one) else run.fail())
 
 
-def _open_sequence(run: Interpreter, holder: Value) -> Collection:
+def _open_sequence(run: Evaluator, holder: Value) -> Collection:
     if type(holder) is Record and holder.is_tuple:
         return make_listed(tuple, holder.values)
     if type(holder) not in (Reference, Collection) or holder.cls not in SEQUENCES:
@@ -232,7 +234,7 @@ def _open_sequence(run: Interpreter, holder: Value) -> Collection:
     return items
 
 
-def _get_at(run: Interpreter, items: Collection, position: Term) -> Value:
+def _get_at(run: Evaluator, items: Collection, position: Term) -> Value:
     if (sort := find_whole_sort(items)) is not None:
         assert sort.count is not None
         position = ite(lt(position, ZERO), add(sort.count, position), position)
@@ -246,34 +248,43 @@ def _get_at(run: Interpreter, items: Collection, position: Term) -> Value:
     )
 
 
-def get_slice(run: Interpreter, holder: Value, start: Value, stop: Value, step: Value) -> Value:
+def get_slice(run: Evaluator, holder: Value, start: Value, stop: Value, step: Value) -> Value:
     if holder is None:
         return run.fail()
     if type(holder) is str:
-        return holder[slice(lower(start), lower(stop), lower(step))]
+        return holder[_lower_slice(start, stop, step)]
     items = _open_sequence(run, holder)
     if items.cls is range:
         raise Unsupported("a slice of a range")
     sort, limits = find_whole_sort(items), [strip_counter(start), strip_counter(stop)]
     if sort is None or step is not None or not all(one is None or is_number(one) for one in limits):
-        if lower(step) == 0:
-            return run.fail()
-        values = items.list_items()[slice(*map(lower, limits), lower(step))]
+        values = items.list_items()[_lower_slice(start, stop, step)]
         return make_sequence(run, items.cls, make_listed(list, values))
-    assert sort.count is not None
-    low = ZERO if start is None else as_int(limits[0])
-    high = sort.count if stop is None else as_int(limits[1])
-    low, high = (
-        ite(lt(one, ZERO), add(sort.count, one), one) if one is not sort.count else one for one in (low, high)
-    )
-    is_within = lambda node: both(le(low, index(node)), TRUE if stop is None else lt(index(node), high))  # noqa: E731
+    count = sort.count
+    assert count is not None
+
+    def find_position(limit: Term) -> Term:
+        limit = as_int(limit)
+        return limit if limit is count else ite(lt(limit, ZERO), add(count, limit), limit)
+
+    def is_within(node: Term) -> Term:
+        is_after_start = TRUE if start is None else le(find_position(limits[0]), index(node))
+        return both(is_after_start, TRUE if stop is None else lt(index(node), find_position(limits[1])))
+
     return make_sequence(run, items.cls, select(items, is_within))
+
+
+def _lower_slice(*limits: Value) -> slice:
+    start, stop, step = lowered = [lower(strip_counter(one)) for one in limits]
+    if step == 0 or not all(one is None or isinstance(one, int) for one in lowered):
+        raise Unsupported("a slice with these limits")
+    return slice(start, stop, step)
 
 
 # -- writing
 
 
-def set_attribute(run: Interpreter, owner: Value, name: str, value: Value) -> None:
+def set_attribute(run: Evaluator, owner: Value, name: str, value: Value) -> None:
     if owner is None:
         run.fail()
         return
@@ -294,17 +305,15 @@ def set_attribute(run: Interpreter, owner: Value, name: str, value: Value) -> No
 
 
 def assign_variable(
-    run: Interpreter, variable: StateVariable, selector: tuple[Value, ...], value: Value
+    run: Evaluator, variable: StateVariable, selector: tuple[Value, ...], value: Value
 ) -> None:
     """Assign a variable, or an entry of a table."""
-    if type(value) is Reference and value.root is variable and len(value.selector) == len(selector):
-        run.peek(value)  # the reference must still be valid
-        if equal(make_tuple(*value.selector), make_tuple(*selector)) is TRUE:  # as after `|=`
-            return
+    if run.is_held_at(value, variable, selector):
+        return
     declaration = variable.declaration
     if isinstance(declaration, TableVariable) and len(selector) > (variable.nodes is not None):
         declaration = declaration.entries
-    if type(value) is Record and value.cls is Each:
+    if type(value) is Record and value.cls is Each and isinstance(declaration, TableVariable):
         held = fill_table(variable, run.resolve(value.values[0]))
     else:
         held = run.take(strip_counter(value) if variable.is_counter else value, variable)
@@ -315,14 +324,15 @@ def assign_variable(
 
 
 def fill_table(variable: StateVariable, entry: Value) -> Collection:
-    if variable.keys is None:
-        raise Unsupported("each(...) for a variable that is no table")
+    assert variable.keys is not None
     return map_items(variable.keys, lambda key: make_tuple(key, strip_counter(entry)), dict)
 
 
-def coerce(run: Interpreter, variable: StateVariable, declaration: Variable | None, value: Value) -> Value:
+def coerce(run: Evaluator, variable: StateVariable, declaration: Variable | None, value: Value) -> Value:
     """Return what a variable or an entry holds after an assignment, as `Variable.coerce` does."""
     cls = value.cls if type(value) is Collection else None
+    if not variable.is_counter:
+        _require_value(value, may_be_model=variable.is_constant)
     if isinstance(declaration, TableVariable) and cls is dict:
         return _coerce_table(run, variable, declaration, value)
     if isinstance(declaration, SetVariable) and cls in SETS:
@@ -337,8 +347,14 @@ def coerce(run: Interpreter, variable: StateVariable, declaration: Variable | No
     )
 
 
+def _require_value(value: Value, *, may_be_model: bool) -> None:
+    for one in walk(value):
+        if (type(one) is Record and one.cls in (Counter, Each)) or (one is MODEL and not may_be_model):
+            raise Unsupported("a counter, each(...) or the model as the value of a variable")
+
+
 def _coerce_table(
-    run: Interpreter, variable: StateVariable, table: TableVariable, entries: Collection
+    run: Evaluator, variable: StateVariable, table: TableVariable, entries: Collection
 ) -> Value:
     keys = variable.keys
     assert keys is not None

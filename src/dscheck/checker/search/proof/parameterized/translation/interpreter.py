@@ -11,12 +11,9 @@ from functools import cache
 from types import CodeType, FunctionType
 from typing import Any, Final, NewType
 
-from dscheck._engine import NotCompiled
 from dscheck.checker.notation.code_index.libraries import is_standard
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Locations, Node
-from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
-from dscheck.checker.rules.compiler.objects import lower_constructor
+from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Node
 from dscheck.checker.rules.python_functions import find_behavior
 from dscheck.checker.search.proof.parameterized.logic.terms import (
     BOOL,
@@ -43,12 +40,12 @@ from dscheck.checker.search.proof.parameterized.translation import (
 from dscheck.checker.search.proof.parameterized.translation.attributes import Bound
 from dscheck.checker.search.proof.parameterized.translation.constants import lift, list_record_fields, lower
 from dscheck.checker.search.proof.parameterized.translation.counting import list_distinct
-from dscheck.checker.search.proof.parameterized.translation.execution import Access, Execution, Mode, View
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator, Program
+from dscheck.checker.search.proof.parameterized.translation.execution import Access, Mode, View
 from dscheck.checker.search.proof.parameterized.translation.frames import (
     Closure,
     Exit,
     Frame,
-    Jump,
     Local,
     Slot,
     bind_arguments,
@@ -73,55 +70,32 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     make_listed,
     make_tuple,
     merge,
-    select,
-    truth,
+    restrict,
     walk,
 )
-from dscheck.checker.search.proof.parameterized.translation.world import StateVariable, World
-from dscheck.checker.search.proof.parameterized.work import Work
+from dscheck.checker.search.proof.parameterized.translation.world import StateVariable
 from dscheck.common.syntax import find_definition
-from dscheck.common.user_frames import is_dscheck
 
 _MAX_CALL_DEPTH: Final = 24
+_OPERATORS: Final = {"Div": "/", "LShift": "<<", "RShift": ">>", "Invert": "~", "UAdd": "+"}
+_CONSTRUCTS: Final = {
+    "Try": "a `try` that could catch a failed guard, or has `finally`",
+    "Delete": "`del` of a local or an attribute",
+    "Slice": "an assignment to a slice",
+}
+"""These two name the operations that are refused."""
 _BUILTINS: Final[dict[Any, Callable[..., Value]]] = (
     library.FUNCTIONS | notation.FUNCTIONS | processes.FUNCTIONS
 )
 
 
-class Program:
-    """The lowered functions of a model, and what all its runs share."""
-
-    def __init__(self, world: World, work: Work) -> None:
-        self.world, self.work, self.locations = world, work, Locations()
-        self._lowered: dict[Any, Function] = {}
-
-    def lower(self, function: Any, *, key: Hashable = None, as_call: bool = False) -> Function:
-        """With `as_call`, only the signature of a generator function counts."""
-        key = key or (function, as_call, None)
-        if key not in self._lowered:
-            lower_one = lower_generator_call if as_call else lower_function
-            try:
-                is_class = isinstance(function, type)
-                lowered = lower_constructor(function) if is_class else lower_one(function, self.locations)
-            except NotCompiled as error:
-                raise Unsupported(f"{function.__name__}: {error}") from None
-            self._lowered[key] = lowered
-        return self._lowered[key]
-
-    def find_user_line(self, location: int) -> tuple[str, int] | None:
-        file, line = self.locations.lines[location]
-        return None if is_dscheck(file) else (file, line)
-
-
-class Interpreter(Execution):
+class Interpreter(Evaluator):
     def __init__(self, program: Program, store: Mapping[Hashable, Value], *, is_step: bool) -> None:
-        super().__init__(store, is_step=is_step)
-        self.program, self.world, self.work = program, program.world, program.work
-        self.frame = Frame(None, None, TRUE, 0)
+        super().__init__(program, store, is_step=is_step)
         self._callers: list[Frame] = []
         self._convert_result: Callable[[Value], Value] | None = None
 
-    # -- for the other files
+    # -- what other files implement
 
     def prepare_table(self, variable: StateVariable) -> None:
         notation.prepare_table(self, variable)
@@ -136,13 +110,12 @@ class Interpreter(Execution):
         return notation.choose_item(self, items)
 
     def iterate(self, value: Value, *, as_set: bool = False) -> Collection:
-        """Return the items that a `for` loop would get. With `as_set`, they may repeat."""
         if type(value) is Union or value is NOTHING:
             options = []
             for condition, one in cases(value):
                 with self.under(condition):
                     if self.path is not FALSE:
-                        options.append(select(self.iterate(one, as_set=as_set), lambda _: condition))  # noqa: B023
+                        options.append(restrict(self.iterate(one, as_set=as_set), condition))
             return containers.concatenate(options)
         if (keys := containers.find_table_keys(value)) is not None:
             return keys
@@ -160,12 +133,6 @@ class Interpreter(Execution):
                 self.fail()
                 return make_listed(list, ())
         raise Unsupported("a loop over this value")
-
-    def is_true(self, value: Value) -> Term:
-        def convert(one: Value) -> Term:
-            return truth(one if type(one) is View and one.depth is not None else self.open(one))
-
-        return truth(self.split(value, convert))
 
     # -- statements
 
@@ -223,10 +190,6 @@ class Interpreter(Execution):
         self.frame.returns.append(Exit(self.path, value))
         self.path = FALSE
 
-    def jump(self, *, is_break: bool) -> None:
-        self.frame.jumps.append(Jump(is_break, self.path, dict(self.frame.slots)))
-        self.path = FALSE
-
     def _raise(self) -> None:
         """If `setup` raises for some parameters, then no instance has them."""
         frames = (*self._callers, self.frame) if self.world.in_setup else ()
@@ -244,7 +207,6 @@ class Interpreter(Execution):
         containers.call_method(self, holder, "pop", [key], {})
 
     def assign(self, target: Node, value: Value, *, is_temporary: bool = False) -> None:
-        """A temporary is read only on the path that has assigned it."""
         match target.op:
             case "Local" | "Captured" if is_temporary:
                 self.frame.slots[target.argument] = Local(value, TRUE, value)
@@ -262,12 +224,6 @@ class Interpreter(Execution):
             case _:
                 raise Unsupported(_describe(target))
 
-    def assign_local(self, position: int, value: Value) -> None:
-        frame = self.frame
-        old = frame.slots[position].value if position in frame.slots else UNBOUND
-        frame.slots[position] = Local(choice(given(self.path, frame.path), value, old), self.path, value)
-        self.log.append(Access(Mode.ASSIGN, Slot(frame, position)))
-
     def _unpack(self, value: Value, targets: Sequence[Node]) -> Value:
         items = self.iterate(value)
         star = next((at for at, target in enumerate(targets) if target.op == "Star"), None)
@@ -276,6 +232,7 @@ class Interpreter(Execution):
             return make_tuple(*values) if len(values) == len(targets) else self.fail()
         if find_whole_sort(items) is None:
             items = make_listed(list, items.list_items())
+        items = items.with_parts(items.parts, list)
         after = len(targets) - star - 1
         if len(targets) > 1:  # this fails if there are too few items
             attributes.get_item(self, items, constant(len(targets) - 2))
@@ -335,16 +292,10 @@ class Interpreter(Execution):
         self.assign(Node("Local", (), node.argument), value, is_temporary=node.op == "Bind")
         return value
 
-    def _choose_branch(
-        self, condition: Term, then: Callable[[], Value], otherwise: Callable[[], Value]
-    ) -> Value:
-        return self.split(Union([(condition, then), (neg(condition), otherwise)]), lambda branch: branch())
-
     def _evaluate_conditional(self, node: Node) -> Value:
         test, then, otherwise = node.children
-        return self._choose_branch(
-            self.test(test), lambda: self.evaluate(then), lambda: self.evaluate(otherwise)
-        )
+        condition = self.test(test)
+        return self.split(Union([(condition, then), (neg(condition), otherwise)]), self.evaluate)
 
     def _evaluate_connective(self, node: Node) -> Value:
         first = self.evaluate(node.children[0])
@@ -407,14 +358,15 @@ class Interpreter(Execution):
         else:
             place = self._locate(first) if first.op in ("Attribute", "Item") else None
             owner = place.read() if place else self.evaluate(first)
-            if place and type(owner) is Record and owner.cls is Counter:
+            if place and type(owner) is Record and owner.cls is Counter and place.is_in_variable:
                 return notation.change_counter(self, place, node.argument, *self._list_arguments(others))
             function = self.split(owner, lambda one: attributes.get_attribute(self, one, node.argument))
         arguments, keywords = self._list_arguments(others)
         return self.split(function, lambda one: self.call(one, arguments, keywords))
 
     def _list_arguments(self, nodes: Sequence[Node]) -> tuple[list[Value], dict[str, Value]]:
-        arguments, keywords = [], {}
+        arguments: list[Value] = []
+        keywords: dict[str, Value] = {}
         for node in nodes:
             value = self.evaluate(node.children[0] if node.op in ("Star", "Keyword") else node)
             if node.op == "Star":
@@ -489,11 +441,9 @@ class Interpreter(Execution):
         arguments: Sequence[Value],
         keywords: Mapping[str, Value],
     ) -> Value:
-        """Call the translation of a built-in function, which takes the interpreter first."""
+        leading = (builtin.__self__, self) if inspect.ismethod(builtin) else (self,)
         try:
-            _read_signature(getattr(builtin, "__func__", builtin)).bind(
-                *[self] * (1 + inspect.ismethod(builtin)), *arguments, **keywords
-            )
+            _read_signature(getattr(builtin, "__func__", builtin)).bind(*leading, *arguments, **keywords)
         except TypeError:
             raise Unsupported(f"a call of {name} with these arguments") from None
         return builtin(self, *arguments, **keywords)
@@ -501,15 +451,15 @@ class Interpreter(Execution):
     def call_natively(
         self, function: Any, arguments: Sequence[Value], keywords: Mapping[str, Value]
     ) -> Value:
-        """Call a pure function in CPython, once for each combination of the arguments' cases."""
-        if (
-            position := next((at for at, one in enumerate(arguments) if type(one) is Union), None)
-        ) is not None:
+        position = next((at for at, one in enumerate(arguments) if type(one) is Union), None)
+        if position is not None:
             before, after = arguments[:position], arguments[position + 1 :]
             return self.split(
                 arguments[position],
                 lambda one: self.call_natively(function, [*before, one, *after], keywords),
             )
+        if any(type(one) is View for one in arguments) and not _takes_iterable(function):
+            raise Unsupported(f"a generator or a view as an argument of {function.__name__}")
         start = len(self.log)
         plain = [lower(self.resolve(self.open(one))) for one in arguments]
         named = {name: lower(self.resolve(one)) for name, one in keywords.items()}
@@ -536,16 +486,14 @@ class Interpreter(Execution):
         code: CodeType | None = None,
         convert_result: Callable[[Value], Value] | None = None,
     ) -> Value:
-        """`convert_result` is applied at each `return`, before the results are merged."""
         if len(self._callers) > _MAX_CALL_DEPTH:
             raise Unsupported("recursion")
         values = bind_arguments(function, arguments, keywords, closure.defaults if closure else {})
         if values is None:
             return self.fail()
         self.log.append(Access(Mode.READ, None))  # so that the frame is younger than all before it
-        frame = Frame(
-            closure and closure.frame, closure.frame.code if closure else code, self.path, len(self.log)
-        )
+        parent = closure.frame if closure else None
+        frame = Frame(parent, parent.code if parent else code, self.path, len(self.log))
         frame.slots = {position: Local(value, TRUE, value) for position, value in enumerate(values, 1)}
         self._callers.append(self.frame)
         outer, self.frame, self._convert_result = self._convert_result, frame, convert_result
@@ -554,8 +502,8 @@ class Interpreter(Execution):
             self._return(None)
         self.frame, self.path, self._convert_result = self._callers.pop(), frame.path, outer
         result = merge((given(path, frame.path), value) for path, value in frame.returns)
-        if frame.has_looped and any(type(one) is Closure for one in walk(result)):
-            raise Unsupported("a closure that is returned after a `while` loop")
+        if frame.has_looped and any(isinstance(one, Closure | processes.Unstarted) for one in walk(result)):
+            raise Unsupported("a closure or a generator that is returned after a `while` loop")
         return result
 
 
@@ -563,11 +511,17 @@ class Interpreter(Execution):
 class _Place:
     """An attribute or an item, whose holder and key are evaluated."""
 
-    run: Interpreter
+    run: Evaluator
     holder: Value
     key: Value
-    get: Callable[[Interpreter, Value, Value], Value]
-    set: Callable[[Interpreter, Value, Value, Value], None]
+    get: Callable[[Evaluator, Value, Value], Value]
+    set: Callable[[Evaluator, Value, Value, Value], None]
+
+    @property
+    def is_in_variable(self) -> bool:
+        """Whether it is an attribute, or an entry of a table. Any other container has a copy of the value."""
+        holders = (one for _, one in cases(self.holder))
+        return self.get is attributes.get_attribute or all(map(containers.find_table_keys, holders))
 
     def read(self) -> Value:
         return self.run.split(self.holder, lambda one: self.get(self.run, one, self.key))
@@ -579,6 +533,11 @@ class _Place:
 def _is_translated(function: FunctionType) -> bool:
     """A decorator may give a wrapper the `__module__` of what it wraps, so the globals decide."""
     return function in notation.TRANSLATED or not is_standard(function.__globals__.get("__name__"))
+
+
+def _takes_iterable(function: Any) -> bool:
+    behavior = find_behavior(function)
+    return function.__name__ == "join" or (behavior is not None and behavior.consumes_first)
 
 
 @cache
@@ -595,7 +554,9 @@ def _may_catch(code: CodeType) -> bool:
 def _describe(node: Node) -> str:
     if node.op == "Unsupported":
         return str(node.argument).replace("is not compiled", "is not translated")
-    return {"Try": "`try` around a guard", "Delete": "this `del`"}.get(node.op, f"the operation {node.op}")
+    if node.op in _OPERATORS:
+        return f"the operator `{_OPERATORS[node.op]}`"
+    return _CONSTRUCTS.get(node.op, f"the operation {node.op}")
 
 
 def _is_sequence(run: Interpreter, node: Node) -> Value:

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import combinations, product
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from dscheck.checker.rules.compiler.code import Node
 from dscheck.checker.search.proof.parameterized.logic.terms import (
@@ -27,22 +27,25 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
     both,
     either,
     exists,
+    given,
     index,
     lt,
     neg,
     substitute,
     variable,
 )
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import (
     ANY_MEMBER,
     GUARD,
+    IDENTITY,
     ORDER_MATTERS,
     Access,
     Cell,
     Mode,
     View,
 )
-from dscheck.checker.search.proof.parameterized.translation.frames import Exit, Local, Slot
+from dscheck.checker.search.proof.parameterized.translation.frames import Exit, Local, Slot, Slots
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
     UNBOUND,
@@ -61,14 +64,11 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     walk,
 )
 
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
-
 _MAX_PATHS: Final = 120
 """The most iterations of a `while` loop, on all its paths together."""
 
 
-def run_for(run: Interpreter, node: Node) -> None:
+def run_for(run: Evaluator, node: Node) -> None:
     target, iterable, body, otherwise = node.children
     source, frame = run.evaluate(iterable), run.frame
     start = len(run.log)
@@ -96,35 +96,36 @@ def run_for(run: Interpreter, node: Node) -> None:
 
 
 def _require_unchanged(source: Value, reads: list[Access], parts: list[Part], accesses: list[Access]) -> None:
-    """A loop over the keys or items of a dict may assign the entry of its current key."""
+    """A loop over a dict may assign the entry of its current key, and change the containers in it."""
     key = None
     if len(parts) == 1 and type(source) is View and source.has_entries:
         key = parts[0].value.values[0]
     elif len(parts) == 1 and type(source) is Reference and source.cls is dict:
         key = parts[0].value
     for read, access in product(reads, accesses):
-        if access.mode is not Mode.READ and access.root == read.root:
+        is_nested = len(access.selector) > len(read.selector) + 1
+        if access.mode is not Mode.READ and access.root == read.root and not is_nested:
             is_own = key is not None and access.selector[len(read.selector) :][:1] == (key,)
             if not is_own or access.mode is Mode.REMOVE:
                 raise Unsupported("a loop that changes what it iterates over")
 
 
 @contextmanager
-def _in_any_order(run: Interpreter, items: Collection) -> Iterator[None]:
+def in_any_order(run: Evaluator, *, may_repeat: bool = False) -> Iterator[None]:
+    outer = run.unordered_loops, run.is_repeating
     run.unordered_loops += 1
-    run.repeating_loops += items.may_repeat
+    run.is_repeating |= may_repeat
     yield
-    run.unordered_loops -= 1
-    run.repeating_loops -= items.may_repeat
+    run.unordered_loops, run.is_repeating = outer
 
 
-def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: list[Part]) -> None:
+def _run_in_parallel(run: Evaluator, node: Node, items: Collection, parts: list[Part]) -> None:
     target, _, body, _ = node.children
     frame, start, assigned = run.frame, len(run.log), sorted(set(_list_assigned(node)))
-    iterations, exits = [], []
-    with _in_any_order(run, items):
+    iterations, exits, before = [], [], dict(frame.slots)
+    with in_any_order(run, may_repeat=items.may_repeat):
         for part in parts:
-            _forget_locals(run, assigned)
+            _forget_locals(run, assigned, before)
             begin, returned = len(run.log), len(frame.returns)
             with run.under(part.condition, part.variables):
                 run.assign(target, part.value)
@@ -132,10 +133,12 @@ def _run_in_parallel(run: Interpreter, node: Node, items: Collection, parts: lis
             iterations.append([one for one in run.log[begin:] if _outlasts(one, start)])
             exits += [(part, one) for one in frame.returns[returned:]]
             del frame.returns[returned:]
-    _forget_locals(run, assigned)
+    _forget_locals(run, assigned, before)
     has_writes = any(access.mode is not Mode.READ for accesses in iterations for access in accesses)
-    if any(jump.is_break for jump in frame.jumps) or (exits and has_writes):
-        raise Unsupported(ORDER_MATTERS)
+    if any(jump.is_break for jump in frame.jumps):
+        raise Unsupported("`break` in a loop over items of unknown number or order")
+    if exits and has_writes:
+        raise Unsupported("`return` in a loop that also changes something, or has a guard")
     for part, accesses in zip(parts, iterations, strict=True):
         if part.variables or items.may_repeat:
             _require_commuting(accesses, accesses, () if items.may_repeat else part.variables, part.variables)
@@ -152,7 +155,9 @@ def _list_assigned(node: Node, is_target: bool = False) -> Iterator[int]:
         yield from _list_assigned(child, is_child_target or (is_target and node.op in ("Tuple", "Star")))
 
 
-def _forget_locals(run: Interpreter, positions: Sequence[int]) -> None:
+def _forget_locals(run: Evaluator, positions: Sequence[int], before: Slots) -> None:
+    """The paths that skip the loop keep their values from before it, which mention no binder."""
+    run.frame.slots = dict(before)
     for position in positions:
         run.assign_local(position, UNKNOWN)
 
@@ -173,7 +178,7 @@ def _require_commuting(
         pairs = list(zip(one.selector, other.selector, strict=False))
         if own and all(any(_has_in_common(key, twin, each) for key, twin in pairs) for each in own):
             continue
-        if any(ANY_MEMBER not in pair and equal(*pair) is FALSE and _are_fixed(pair) for pair in pairs):
+        if any(_are_apart(*pair) for pair in pairs):
             continue
         is_same_write = one.mode is other.mode and len(one.selector) == len(other.selector)
         if not (is_same_write and one.value is other.value and _is_uniform(one.value, variables)):
@@ -186,9 +191,13 @@ def _has_in_common(key: Value, other: Value, wanted: Term) -> bool:
     return key is wanted and other is wanted
 
 
-def _are_fixed(keys: Sequence[Value]) -> bool:
-    """Return whether the keys are so simple that they differ in any two iterations if they do in one."""
-    return not any(type(one) is Term and one.args for key in keys for one in walk(key))
+def _are_apart(key: Value, other: Value) -> bool:
+    """Return whether two keys differ, and are so simple that they do so in any two iterations."""
+    if key is IDENTITY or other is IDENTITY:
+        return True
+    if key is ANY_MEMBER or other is ANY_MEMBER or equal(key, other) is not FALSE:
+        return False
+    return not any(type(one) is Term and one.args for one in (*walk(key), *walk(other)))
 
 
 def _is_uniform(value: Value, variables: Sequence[Term]) -> bool:
@@ -196,7 +205,7 @@ def _is_uniform(value: Value, variables: Sequence[Term]) -> bool:
     return not has_identity and find_free(value).isdisjoint(variables)
 
 
-def _close_returns(run: Interpreter, exits: list[tuple[Part, Exit]], *, is_ordered: bool) -> list[Exit]:
+def _close_returns(run: Evaluator, exits: list[tuple[Part, Exit]], *, is_ordered: bool) -> list[Exit]:
     """Return the `return` statements of all iterations, without the binders."""
     if not exits:
         return []
@@ -222,12 +231,13 @@ def find_least(variables: Sequence[Term], condition: Term) -> Term:
     return least
 
 
-def run_while(run: Interpreter, node: Node) -> None:
+def run_while(run: Evaluator, node: Node) -> None:
     """Each path through the body continues separately, so that the constants in its locals stay constants."""
     test, body, otherwise = node.children
     if otherwise.op != "Block" or otherwise.children:
         raise Unsupported("`else` after `while`")
     frame = run.frame
+    is_skipped, before = neg(given(run.path, frame.path)), dict(frame.slots)
     outer_jumps, pending, ends = frame.jumps, [(run.path, frame.slots)], []
     for _ in range(_MAX_PATHS):
         run.path, frame.slots = pending.pop()
@@ -243,20 +253,32 @@ def run_while(run: Interpreter, node: Node) -> None:
         if not pending:
             break
     else:
-        raise Unsupported("a `while` loop without a constant limit")
-    ends = [(path, slots) for path, slots in ends if path is not FALSE]
-    frame.jumps, frame.slots, run.path = outer_jumps, {}, either(*(path for path, _ in ends))
-    for position in sorted({position for _, slots in ends for position in slots}):
-        value = merge((path, slots[position].value if position in slots else UNBOUND) for path, slots in ends)
-        frame.slots[position] = Local(value, TRUE, value)
+        raise Unsupported(
+            "a `while` loop without a constant limit, or a loop that pauses for some items only"
+        )
+    frame.jumps, run.path = outer_jumps, either(*(path for path, _ in ends))
+    frame.slots = _merge_locals([*ends, (is_skipped, before)])
     frame.has_looped = True
 
 
-def collect(run: Interpreter, node: Node) -> Collection:
+def _merge_locals(options: Sequence[tuple[Term, Slots]]) -> Slots:
+    """Combine the locals of paths that exclude each other."""
+    possible = [(path, slots) for path, slots in options if path is not FALSE]
+    merged = {}
+    for position in sorted({position for _, slots in possible for position in slots}):
+        values = [(path, slots[position].value if position in slots else UNBOUND) for path, slots in possible]
+        value = values[0][1]
+        if any(other is not value for _, other in values):
+            value = merge(values)
+        merged[position] = Local(value, TRUE, value)
+    return merged
+
+
+def collect(run: Evaluator, node: Node) -> Collection:
     """Return the items of a comprehension, as a list."""
     start, depth = len(run.log), len(run.binders)
     result = Collection(list, (), is_ordered=True)
-    with _in_any_order(run, result):
+    with in_any_order(run):
         _collect_clause(run, node.children[0], Part((), TRUE, None), result, depth)
     for access in run.log[start:]:
         is_guard = access.root == GUARD and node.op != "Generator"
@@ -267,7 +289,7 @@ def collect(run: Interpreter, node: Node) -> Collection:
     return result
 
 
-def _collect_clause(run: Interpreter, clause: Node, outer: Part, result: Collection, depth: int) -> None:
+def _collect_clause(run: Evaluator, clause: Node, outer: Part, result: Collection, depth: int) -> None:
     if run.path is FALSE:
         return
     if clause.op == "Yield":

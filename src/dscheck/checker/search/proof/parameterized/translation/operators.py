@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import operator
+from enum import Enum
+from itertools import product
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.messages import Message
@@ -32,6 +34,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 from dscheck.checker.search.proof.parameterized.translation import containers
 from dscheck.checker.search.proof.parameterized.translation.constants import lift, lower
 from dscheck.checker.search.proof.parameterized.translation.counting import simplify_comparison
+from dscheck.checker.search.proof.parameterized.translation.evaluator import Evaluator
 from dscheck.checker.search.proof.parameterized.translation.execution import View
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.translation.values import (
@@ -42,19 +45,20 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
     NodeName,
     Record,
     Reference,
+    Site,
     Value,
+    cases,
     contains,
     equal,
     is_constant,
     is_subset,
+    list_part_values,
     make_tuple,
     require_hashable,
+    require_one_type,
     strip_counter,
     truth,
 )
-
-if TYPE_CHECKING:
-    from dscheck.checker.search.proof.parameterized.translation.interpreter import Interpreter
 
 COMPARISONS: Final = ("Eq", "NotEq", "Lt", "LtE", "Gt", "GtE", "Is", "IsNot", "In", "NotIn")
 BINARY: Final[dict[str, Any]] = {
@@ -87,7 +91,7 @@ def is_node(value: Value) -> bool:
     return type(value) is Term and value.sort.kind is SortKind.NODE
 
 
-def compare(run: Interpreter, op: str, left: Value, right: Value) -> Term:
+def compare(run: Evaluator, op: str, left: Value, right: Value) -> Term:
     if op in _NEGATIONS:
         return neg(compare(run, _NEGATIONS[op], left, right))
     if op == "Is":
@@ -103,7 +107,7 @@ def compare(run: Interpreter, op: str, left: Value, right: Value) -> Term:
     return is_less(run, left, right, or_equal=op in ("LtE", "GtE"))
 
 
-def _simplify(run: Interpreter, test: Term) -> Term:
+def _simplify(run: Evaluator, test: Term) -> Term:
     return simplify_comparison(test, run.world, run.work) if test.depth else test
 
 
@@ -120,20 +124,25 @@ def _is_identical(left: Value, right: Value) -> Term:
     return constant(left is right)
 
 
-def _is_in(run: Interpreter, item: Value, holder: Value) -> Value:
+def _is_in(run: Evaluator, item: Value, holder: Value) -> Value:
     if type(holder) is str:
         return run.split(item, lambda one: run.call_natively(operator.contains, [holder, one], {}))
+    if isinstance(holder, Enum | type):
+        raise Unsupported("`in` with an enum or one of its members")
     if type(holder) is View and holder.is_network:
         item = run.split(item, lambda one: _address_like_network(run, one))
+        require_one_type([run.resolve(item), *list_part_values(holder.items)])
+    elif type(holder) is View and holder.depth is None and holder.items.cls is set:
+        require_hashable(strip_counter(item))
     elif type(holder) in (Reference, Collection) and holder.cls in (*SETS, dict):
         require_hashable(item := strip_counter(item))
         return contains(run.open(holder, item), item)
     return contains(run.resolve(run.iterate(holder)), run.resolve(item))
 
 
-def _address_like_network(run: Interpreter, message: Value) -> Value:
+def _address_like_network(run: Evaluator, message: Value) -> Value:
     """Treat the source and destination as `InFlight.__contains__` does."""
-    if type(message) is not Record or not issubclass(message.cls, Message):
+    if type(message) is not Record or type(message.cls) is Site or not issubclass(message.cls, Message):
         return message
     source, destination, *fields = message.values
     is_anonymous = message.cls._is_anonymous
@@ -141,8 +150,12 @@ def _address_like_network(run: Interpreter, message: Value) -> Value:
     return Record(message.cls, (None if is_anonymous else source, destination, *fields))
 
 
-def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = False) -> Term:
-    """The operands are resolved."""
+def is_less(run: Evaluator, left: Value, right: Value, *, or_equal: bool = False) -> Term:
+    """The operands are resolved.
+
+    The result is false where Python raises, and off the path. So it has no cycle in any state, and a finite
+    set always has an item that no other exceeds, as `pick` requires.
+    """
 
     def compare_cases(one: Value, other: Value) -> Value:
         one, other = strip_counter(one), strip_counter(other)
@@ -160,14 +173,18 @@ def is_less(run: Interpreter, left: Value, right: Value, *, or_equal: bool = Fal
             return both(is_subset(one, other), TRUE if or_equal else neg(is_subset(other, one)))
         if one is None or other is None:
             return run.fail()
+        _refuse_views(one, other)
         return run.call_natively(operator.le if or_equal else operator.lt, [one, other], {})
 
-    return truth(run.split_pair(left, right, compare_cases))
+    results = []
+    for (is_one, one), (is_other, other) in product(cases(left), cases(right)):
+        with run.under(condition := both(is_one, is_other)):
+            if run.path is not FALSE:
+                results.append(both(condition, truth(compare_cases(one, other))))
+    return either(*results)
 
 
-def _is_tuple_less(
-    run: Interpreter, left: tuple[Value, ...], right: tuple[Value, ...], or_equal: bool
-) -> Term:
+def _is_tuple_less(run: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...], or_equal: bool) -> Term:
     if not left or not right:
         return constant(bool(right) or (or_equal and not left))
     differs, first, rest = neg(equal(left[0], right[0])), FALSE, FALSE
@@ -180,11 +197,11 @@ def _is_tuple_less(
     return ite(differs, first, rest)
 
 
-def operate(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def operate(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     return run.split_pair(left, right, lambda one, other: _operate_on_cases(run, op, one, other))
 
 
-def operate_in_place(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def operate_in_place(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     def operate_on_cases(one: Value, other: Value) -> Value:
         if type(one) not in (Reference, Collection) or one.cls not in MUTABLE:
             return _operate_on_cases(run, op, one, other)
@@ -197,7 +214,7 @@ def operate_in_place(run: Interpreter, op: str, left: Value, right: Value) -> Va
     return run.split_pair(left, right, operate_on_cases)
 
 
-def _operate_on_cases(run: Interpreter, op: str, left: Value, right: Value) -> Value:
+def _operate_on_cases(run: Evaluator, op: str, left: Value, right: Value) -> Value:
     if left is None or right is None:
         return _join_types(op, left, right) or run.fail()
     one, other = strip_counter(left), strip_counter(right)
@@ -212,10 +229,16 @@ def _operate_on_cases(run: Interpreter, op: str, left: Value, right: Value) -> V
         return containers.combine(run, op, left, right)
     if any(type(value) is Record and value.cls is NodeName for value in (left, right)):
         raise Unsupported("an operation on the name of a node")
+    _refuse_views(left, right)
     return _join_types(op, left, right) or run.call_natively(BINARY[op], [one, other], {})
 
 
-def _compute(run: Interpreter, op: str, left: Term, right: Term) -> Term | None:
+def _refuse_views(*operands: Value) -> None:
+    if View in map(type, operands):
+        raise Unsupported("this operation on a generator or a view")
+
+
+def _compute(run: Evaluator, op: str, left: Term, right: Term) -> Term | None:
     if op in _ARITHMETIC:
         if op in ("FloorDiv", "Mod"):
             run.fail(le(as_int(right), ZERO))
