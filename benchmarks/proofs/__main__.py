@@ -16,8 +16,8 @@ from time import process_time
 from benchmarks.process import format_row
 from dscheck import Model
 from dscheck.checker.catalogue import model_class, names
+from dscheck.checker.search.proof.automatic import ALL_SIZES
 from dscheck.checker.search.proof.parameterized.strategy import infer_proof
-from dscheck.checker.search.proof.prove import INFERENCE_SECONDS
 
 WIDTHS = (34, 6, 7)
 
@@ -44,7 +44,7 @@ def try_model(name: str, model: Model) -> bool:
     if not properties:
         print(name.ljust(sum(WIDTHS)), "no invariant")
         return False
-    inference = infer_proof(model, properties, INFERENCE_SECONDS, lambda: None)
+    inference = infer_proof(model, properties, ALL_SIZES.seconds, lambda: None)
     is_proved = inference.is_proved and bool(inference.free)
     outcome = f"free: {', '.join(inference.free)}" if is_proved else inference.obstacle
     lemmas = str(len(inference.lemmas)) if is_proved else ""

@@ -159,6 +159,19 @@ def test_the_counterexample_to_induction_that_blocks_a_proof_is_shown():
     assert "1  add() violates skips_eleven" in str(proof)
 
 
+def test_a_model_that_is_invalid_at_another_size_is_no_bug_in_dscheck():
+    class Numbered(Mutex):
+        uses: dict[int, bool] = var({0: False, 1: False})
+
+        @action
+        def note(self, c: Client):
+            self.uses[self.all(Client).index(c)] = True
+
+    proof = prove(Numbered)
+    assert (proof.verdict, proof.free_parameters) == (Verdict.HOLDS, ())
+    assert INTERNAL_ERROR not in proof.inference.obstacle
+
+
 def test_an_error_in_the_translation_leaves_the_other_ways_open(monkeypatch):
     monkeypatch.setattr(attempt, "TransitionSystem", None)
     proof = prove(Mutex)

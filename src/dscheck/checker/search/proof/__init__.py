@@ -8,6 +8,7 @@ translated: Z3 gets only footprints, as a search does, so both have the same sem
 
     prove.py              the entry point, which runs the phases
     bounded_search.py     the base case
+    automatic.py          the phases that need no lemma of the user's
     further_searches.py   the searches after a failed proof for all sizes
     domains.py            the values that the inductive step considers
     induction.py          the inductive step

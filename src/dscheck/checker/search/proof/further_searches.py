@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.search.diagnostics.accounting import describe_bounds, describe_zero_budgets
-from dscheck.checker.search.explore import explore
 from dscheck.checker.search.proof.parameterized.result import OtherViolation
 from dscheck.checker.search.request import DeferredModel
 
@@ -15,7 +14,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.search.result import Result
 
-LONG_SEARCH_STATES: Final = 5_000_000
 _LARGER_WALKS: Final = 2_000
 _GROWTH: Final = (1, 2, 4)
 _MAX_NODES: Final = 12
@@ -24,6 +22,8 @@ _MAX_INITIAL_STATES: Final = 200
 
 
 def search_invariants(model: Model | DeferredModel, properties: Sequence[str], **limits: Any) -> Result:
+    from dscheck.checker.search.explore import explore  # slow to import, and most proofs need no search
+
     return explore(
         cast("Model", model), properties=properties, deadlock=False, raise_on_interrupt=True, **limits
     )

@@ -61,8 +61,7 @@ class ProofRequest:
         Option(
             "Proof",
             "switch",
-            "Infer lemmas, try all sizes first, and accept a complete search.",
-            no_effect=({"k": True}, {"houdini": True}),
+            "Infer lemmas, try all sizes, and accept a complete search. --k and --houdini turn this off.",
             default_text="on",
         ),
     ] = True

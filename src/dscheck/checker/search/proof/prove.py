@@ -10,9 +10,7 @@ The base case and the inductive step are repeated with fewer invariants if one f
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from dataclasses import replace
 from functools import partial
-from math import isinf
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
@@ -37,8 +35,10 @@ from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
 from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.omissions import FAILED_ADVISORY, may_fail
 from dscheck.checker.search.outcome import find_origin
+from dscheck.checker.search.proof.automatic import AutomaticPhases
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSearch
 from dscheck.checker.search.proof.domains import Domains
+from dscheck.checker.search.proof.further_searches import is_conclusive, search_invariants
 from dscheck.checker.search.proof.induction import EncodedCti, Induction, InductionCounters
 from dscheck.checker.search.proof.known_footprints import KnownFootprints
 from dscheck.checker.search.proof.proof import DEFAULT_SEARCH_STATES, Cti, Proof, ProofRequest, ProofStats
@@ -58,7 +58,6 @@ from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
-    from dscheck.checker.search.proof.parameterized.result import Inference
 
 
 _AUDIT_SAMPLE_SIZE: Final = 200
@@ -70,12 +69,6 @@ _QUERIES_PER_STATE: Final = 5
 A method that reads whole containers has one footprint for each combination of their values, reachable or not,
 and each costs a call. That can take minutes for a model with a few hundred states.
 """
-INFERENCE_SECONDS: Final = 25
-_SIZED_INFERENCE_SECONDS: Final = 10
-"""These two limit work, and not time: as much as a typical machine does in so many seconds."""
-_LONG_SEARCH_SECONDS: Final = 20
-_LARGER_SIZES_SECONDS: Final = 8
-_MIN_SECONDS: Final = 1
 _MANY_NODES: Final = 12
 """With more, even the base case is slow. So it follows the proof, and then has the initial states only."""
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
@@ -168,16 +161,13 @@ class _Prover:
         """The advisory properties that were dropped, each with the reason."""
         self._surroundings = Surroundings(model)
         self._counters = InductionCounters()
-        self._inference_queries = 0
         self._discarded_calls = 0
         """The Python calls of the systems that `_prepare` has replaced."""
         self._audited = 0
         self._base: BoundedSearch | None = None
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
-        self._inference: Inference | None = None
-        self._long_search: BaseCaseStats | None = None
-        """The extent of a later search that has visited all states."""
+        self._automatic = AutomaticPhases(model, request, self._report_progress)
         self._has_searched_all = False
         self._is_set_order_audited = False
         self._is_prepared = False
@@ -211,7 +201,7 @@ class _Prover:
         self._prepare()
         may_infer = self._request.infers and bool(self._properties)
         is_large = len(self._model.layout.nodes) > _MANY_NODES
-        is_proved = may_infer and is_large and self._try_all_sizes()
+        is_proved = may_infer and is_large and self._automatic.try_all_sizes(self._properties)
         report = self._check_base_case(1 if is_proved else self._request.search)
         if is_proved and report.finding is None:
             return partial(self._build_proof, "proved")
@@ -224,9 +214,11 @@ class _Prover:
         self._has_searched_all = self._audit_complete_search()
         if self._has_searched_all and (violation := self._search_open_orders()):
             return violation
-        if may_infer and self._properties and (outcome := self._infer()):
+        if may_infer and self._properties and (outcome := self._run_automatic_phases()):
             return outcome
-        has_open_orders = self._long_search is None and self._system.dict_order_audit.open_labels
+        has_open_orders = (
+            self._automatic.complete_search is None and self._system.dict_order_audit.open_labels
+        )
         has_exact_search = self._has_searched_all and not has_open_orders
         try:
             cti = self._check_inductive_step()
@@ -248,67 +240,23 @@ class _Prover:
             raise ProofAborted("time")
         return partial(self._build_proof, "proved" if self._is_closed else "domains")
 
-    def _find_share(self, seconds: float, share: float) -> float:
-        """Return the time for a phase: a share of the limit, if there is one."""
-        return (
-            seconds if self._request.time is None or isinf(self._request.time) else self._request.time * share
-        )
-
-    def _infer_proof(self, seconds: float, *, is_sized: bool = False) -> Inference:
-        from dscheck.checker.search.proof.parameterized.strategy import infer_proof
-
-        inference = infer_proof(
-            self._model, self._properties, seconds, self._report_progress, is_sized=is_sized
-        )
-        self._inference_queries += inference.queries
-        return inference
-
-    def _try_all_sizes(self) -> bool:
-        self._inference = self._infer_proof(self._find_share(INFERENCE_SECONDS, 0.25))
-        return self._inference.is_proved
-
-    def _infer(self) -> Callable[[], Proof] | None:
+    def _run_automatic_phases(self) -> Callable[[], Proof] | None:
         """Try all sizes, a longer search, and the given size. Return the outcome, if one of them decides."""
-        from dscheck.checker.search.proof.further_searches import search_larger_sizes
-
-        if self._inference is None and self._try_all_sizes():
+        automatic = self._automatic
+        if automatic.try_all_sizes(self._properties):
             return partial(self._build_proof, "proved")
-        inference = self._inference
-        assert inference is not None
-        if not self._has_searched_all and (violation := self._search_longer()):
-            return violation
-        if not self._properties:
-            return None
-        if inference.violation is None:
-            hint = inference.blocker.parameters if inference.blocker else {}
-            seconds = self._find_share(_LARGER_SIZES_SECONDS, 0.05)
-            other = search_larger_sizes(self._model, self._properties, hint, seconds, self._request.memory)
-            self._inference = inference = replace(inference, violation=other)
-        if inference.has_untried_size and not self._has_searched_all:
-            sized = self._infer_proof(self._find_share(_SIZED_INFERENCE_SECONDS, 0.1), is_sized=True)
-            if sized.is_proved:
-                self._inference = replace(sized, obstacle=inference.obstacle, violation=inference.violation)
-                return partial(self._build_proof, "proved")
-        return None
-
-    def _search_longer(self) -> Callable[[], Proof] | None:
-        from dscheck.checker.search.proof import further_searches
-
-        result = further_searches.search_invariants(
-            self._model,
-            self._properties,
-            states=max(further_searches.LONG_SEARCH_STATES, self._request.search),
-            time=max(self._find_share(_LONG_SEARCH_SECONDS, 0.1), _MIN_SECONDS),
-            memory=self._request.memory,
-            strict=self._request.strict,
-        )
-        if (finding := result.finding) is not None:
-            if self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
-                return self._search_longer() if self._properties else None
-            return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
-        is_complete = result.verdict is Verdict.HOLDS and not result.is_partial
-        if is_complete and result.depth and further_searches.is_conclusive(result, self._model):
-            self._has_searched_all, self._long_search = True, BaseCaseStats(result.states, result.depth, True)
+        while not self._has_searched_all:
+            result = automatic.search_longer(self._properties)
+            if (finding := result.finding) is None:
+                self._has_searched_all = automatic.complete_search is not None
+                break
+            if not self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
+                return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
+            if not self._properties:
+                return None
+        automatic.search_larger_sizes(self._properties)
+        if not self._has_searched_all and automatic.try_given_size(self._properties):
+            return partial(self._build_proof, "proved")
         return None
 
     def _search_open_orders(self) -> Callable[[], Proof] | None:
@@ -317,7 +265,6 @@ class _Prover:
         if not audit.open_labels or not self._properties or seconds == 0:
             return None
         from dscheck.checker.search.ordered_search import MIN_STATES, is_message_label
-        from dscheck.checker.search.proof.further_searches import is_conclusive, search_invariants
 
         model, limit = self._model, None
         if not self._has_searched_all:  # `explore` decides the orders only after a complete search
@@ -449,14 +396,11 @@ class _Prover:
         """`stop` is as in `Proof`. A limit becomes "exhausted" if the search is accepted as the proof."""
         if self._accepts_search and stop not in ("proved", "violation", "gap", "interrupted"):
             stop = "exhausted"
-        if (
-            self._request.infers
-            and self._has_searched_all
-            and stop not in ("proved", "violation", "interrupted")
-        ):
+        is_open = stop not in ("proved", "violation", "interrupted")
+        if is_open and self._request.infers and self._has_searched_all:
             stop = "exhausted"
             cti = cti if self._lemmas else None  # it shows what the user's lemmas lack
-        inferred = self._get_inferred()
+        inferred = self._automatic.proof
         domains = self._domains if self._domains is not None else Domains(())
         account = self._build_account()
         verdict = _decide_verdict(stop, finding, account)
@@ -490,8 +434,8 @@ class _Prover:
             cti=cti,
             finding=finding,
             trace=trace,
-            base_case=self._long_search or self._base_stats,
-            inference=self._inference,
+            base_case=self._automatic.complete_search or self._base_stats,
+            inference=self._automatic.inference,
             covered=ProofStats(
                 footprints=self._footprints.count if self._is_prepared else 0,
                 rules=self._counters.rules,
@@ -500,14 +444,10 @@ class _Prover:
                 values=sum(len(values) for values in domains.values() if len(values) > 1),
             ),
             python_calls=self._discarded_calls + (self._system.python_calls if self._is_prepared else 0),
-            solver_queries=self._counters.queries + self._inference_queries,
+            solver_queries=self._counters.queries + self._automatic.queries,
             audited=self._audited,
             seconds=self._budget.elapsed(),
         )
-
-    def _get_inferred(self) -> Inference | None:
-        """Return the inference, if it is the proof."""
-        return self._inference if self._inference is not None and self._inference.is_proved else None
 
     def _build_account(self) -> Account:
         """If the base case has no state within the model's @bound, the proof is vacuous: nothing counts as
@@ -523,11 +463,18 @@ class _Prover:
         left_out = [omission] if names else []
         for name, reason in self._failed.items():
             left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
-        inferred = self._get_inferred()
+        inferred = self._automatic.proof
         # The translation accepts no hidden state, and covers every order of a set or dict.
         needs_audits = self._is_prepared and inferred is None
         unaudited = tuple(find_unaudited(self._system)) if self._request.strict and needs_audits else ()
         checked = self._counters.checked if inferred is None else inferred.rules
+        assumptions = (
+            *(describe_bounds(self._model) if inferred is None else inferred.assumptions),
+            *describe_zero_budgets(self._model),
+            *describe_simplifications(self._model).assumptions,
+            *(one.text for one in review_service_uses(self._model) if not one.is_warning),
+            *(self._system.list_assumptions() if needs_audits else ()),
+        )
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),
@@ -535,11 +482,8 @@ class _Prover:
             if self._properties
             else (Doubt("all its invariants are advisory, and failed"),),
             assumptions=(
-                *(describe_bounds(self._model) if inferred is None else inferred.assumptions),
-                *describe_zero_budgets(self._model),
-                *describe_simplifications(self._model).assumptions,
-                *(one.text for one in review_service_uses(self._model) if not one.is_warning),
-                *(self._system.list_assumptions() if needs_audits else ()),
+                *assumptions,
+                *(one for one in self._automatic.assumptions if one not in assumptions),
             ),
         )
 

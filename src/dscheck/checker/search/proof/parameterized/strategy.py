@@ -13,6 +13,7 @@ from dscheck.checker.search.proof.parameterized.result import Inference, OtherVi
 from dscheck.checker.search.proof.parameterized.samples.sampling import Violated
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.work import SECOND, OutOfWork, Work
+from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -87,6 +88,8 @@ class _Strategy:
             return Inference(obstacle="there is a violation", violation=violation)
         except Unsupported as error:
             return Inference(obstacle=_describe_refusal(error))
+        except ModelError as error:
+            return Inference(obstacle=f"the model is invalid with other parameters: {error}")
 
     def _translate(self, free: Sequence[str]) -> Attempt | None:
         if (key := frozenset(free)) not in self._attempts:
