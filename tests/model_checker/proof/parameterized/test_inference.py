@@ -134,7 +134,7 @@ def test_a_bug_that_no_search_reaches_blocks_the_proof():
 def test_a_refusal_has_its_line_and_the_search_is_the_proof():
     proof = prove(Queued)
     assert proof.sentence().startswith("Queued is proved by search, for these parameters: ")
-    assert "any size  not translated in test_inference.py, line " in str(proof)
+    assert "any size  no proof; not translated in test_inference.py, line " in str(proof)
     assert proof.to_certificate() is None
     assert prove(Queued, infer=False).verdict is Verdict.UNDECIDED
 

@@ -40,7 +40,10 @@ def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tup
         if fixed := [f"{name} {value}" for name, value in params.items() if name not in inference.free]:
             yield "fixed", ", ".join(fixed)
     if inference.obstacle:
-        yield "not free" if inference.is_proved and inference.free else "any size", inference.obstacle
+        yield (
+            "others" if inference.is_proved and inference.free else "any size",
+            f"no proof; {inference.obstacle}",
+        )
     if inference.is_proved:
         yield (
             "inferred",

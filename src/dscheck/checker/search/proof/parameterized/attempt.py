@@ -16,7 +16,7 @@ from dscheck.checker.search.proof.parameterized.description import (
     describe_unconfirmed,
 )
 from dscheck.checker.search.proof.parameterized.inference.atoms import Grammar
-from dscheck.checker.search.proof.parameterized.inference.finite import TooHard
+from dscheck.checker.search.proof.parameterized.inference.finite import Counterexample, TooHard
 from dscheck.checker.search.proof.parameterized.inference.induction import (
     Induction,
     Obligation,
@@ -81,7 +81,7 @@ class Attempt:
         self.system = system = TransitionSystem(model, free, work)
         if not is_covered(system, {name: model.params[name] for name in free}):
             raise Unsupported("a class without nodes", type(model).setup)
-        self._induction: Induction | None = None
+        self._blocker: tuple[Invariant, Counterexample] | None = None
         self.sizes = list_size_parameters(system)
         wanted = [one for one in model.declared("always") if one.name in properties]
         self._goals = [*(translate_declared(system, one) for one in wanted), Invariant("", TRUE, None)]
@@ -96,8 +96,8 @@ class Attempt:
             obstacle = "no lemma was found that excludes the state below"
         except (OutOfWork, TooHard, TooLarge):
             obstacle = "the search for lemmas reached its limit"
-        blocker = self._induction and self._induction.blocker
-        return Inference(obstacle=obstacle, blocker=describe_blocker(*blocker) if blocker else None)
+        blocker = self._blocker and describe_blocker(*self._blocker)
+        return Inference(obstacle=obstacle, blocker=blocker)
 
     def _infer(self) -> dict[Obligation, str]:
         """If no lemma fits, try more atoms. If wrong guesses take the work, try more samples first."""
@@ -106,11 +106,12 @@ class Attempt:
         grammar = Grammar(self.system, [one.term for one in (*self._goals, *hints)])
         tier, has_all_samples = 0, False
         while True:
-            self._induction = Induction(self.system, self._goals, hints, grammar, tier, samples)
+            induction = Induction(self.system, self._goals, hints, grammar, tier, samples)
             try:
                 with self._work.limited_to(_TIER_SHARES[tier] if has_all_samples else _FIRST_SHARE):
-                    return self._induction.run()
+                    return induction.run()
             except (Stuck, OutOfWork, TooLarge) as error:
+                self._blocker = induction.blocker or self._blocker
                 if isinstance(error, OutOfWork) and not has_all_samples:
                     samples, has_all_samples = samples + self._take_samples(_FURTHER_INSTANCES), True
                 elif (tier := tier + 1) == len(_TIER_SHARES):

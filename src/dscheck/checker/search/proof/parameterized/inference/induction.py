@@ -27,9 +27,11 @@ if TYPE_CHECKING:
 class _Level(NamedTuple):
     nodes: int
     entries: int
+    negatives: int = 0
+    """How many further negative integers there are. A small negative index is still valid."""
 
 
-_LEVELS: Final = (_Level(2, 2), _Level(3, 3), _Level(5, 3), _Level(6, 6))
+_LEVELS: Final = (_Level(2, 2), _Level(3, 3), _Level(5, 3, 3), _Level(6, 6, 3))
 """The small instances. Lemmas about a majority of three nodes seldom hold for five."""
 _TIDYING_SHARE: Final = 0.3
 _CHEAP_LEVELS: Final = 2
@@ -115,22 +117,22 @@ class Induction:
                 pending += new
         return [one for one in self._pool if one in needed]
 
+    def _make_instance(self, level: _Level) -> FiniteInstance | None:
+        if (size := find_size(self._system, level.nodes)) is None:
+            return None
+        keeps_messages = self._system.model.network == "persistent"
+        entries = 2 * level.entries if keeps_messages else level.entries
+        stop = max([self._ints.stop, *(value + 2 for value in size.values())])
+        return FiniteInstance(self._system, size, entries, range(self._ints.start - level.negatives, stop))
+
     def _check(
         self, obligation: Obligation, level: int, pool: Sequence[Invariant]
     ) -> list[Invariant] | Counterexample:
         invariant, step = obligation
         if level not in self._instances:
-            nodes, entries = _LEVELS[level]
-            if self._system.model.network == "persistent":  # it keeps the messages of all earlier rounds
-                entries *= 2
-            size = find_size(self._system, nodes)
-            ints = range(self._ints.start, max(self._ints.stop, max([0, *(size or {}).values()]) + 2))
-            self._instances[level] = (
-                None if size is None else FiniteInstance(self._system, size, entries, ints)
-            )
-        if (instance := self._instances[level]) is None or (
-            failure := invariant.find_failure(self._system, step)
-        ) is FALSE:
+            self._instances[level] = self._make_instance(_LEVELS[level])
+        instance, failure = self._instances[level], invariant.find_failure(self._system, step)
+        if instance is None or failure is FALSE:
             return []
         return instance.check(step, failure, () if step is self._system.initial else pool)
 
