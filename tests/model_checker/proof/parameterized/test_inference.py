@@ -107,8 +107,71 @@ def test_a_proof_does_not_claim_an_instance_without_nodes():
         def has_clients(self):
             return any(True for _ in self.all(Client))
 
-    assert infer(Idle()).free == {"clients": (1, None)}
+    assert infer(Idle()).free["clients"].least == 1
     assert not infer(Idle(clients=0)).is_proved
+
+
+class Spare(Node):
+    pass
+
+
+@pytest.mark.parametrize(
+    ("count_spares", "scope", "least"),
+    [
+        (lambda clients: clients + 1, "any number of clients:", 1),
+        (lambda clients: clients - 1, "any number of clients from 2:", 2),
+        (lambda clients: max(0, 7 - clients), "any number of clients, if there is a Spare:", 1),
+    ],
+    ids=["always", "from two", "up to six"],
+)
+def test_the_first_line_leaves_out_the_sizes_with_an_empty_class(count_spares, scope, least):
+    class Spared(Mutex):
+        def setup(self):
+            super().setup()
+            self.make(Spare, count_spares(self.clients), "s")
+
+        @always
+        def has_spare(self):
+            return any(one.up for one in self.all(Spare))
+
+    proof = prove(Spared)
+    assert proof.sentence().startswith(f"{Spared.__qualname__} is proved for {scope}")
+    assert proof.to_json()["inference"]["free"]["clients"]["least"] == least
+
+
+@pytest.mark.parametrize("raises", [False, True])
+def test_the_first_line_leaves_out_the_sizes_that_setup_rejects(raises):
+    class Limited(Mutex):
+        def setup(self):
+            super().setup()
+            if raises and self.clients > 6:
+                raise ValueError("too many")
+            require(self.clients < 7)
+
+    assert "is proved for any number of clients, if setup accepts it: " in prove(Limited).sentence()
+
+
+def test_the_first_line_names_the_numbers_that_are_not_free():
+    class Keyed(Mutex):
+        keys: int = param(2)
+
+        def setup(self):
+            super().setup()
+            self.labels = [f"k{number}" for number in range(self.keys)]
+
+    assert "is proved for any number of clients, with keys 2: " in prove(Keyed).sentence()
+
+
+def test_a_setting_of_dscheck_cannot_depend_on_a_free_parameter():
+    class Switching(Mutex):
+        def setup(self):
+            super().setup()
+            if self.clients > 6:
+                self.network = "persistent"
+
+    inference = infer(Switching())
+    assert not inference.free
+    assert "an assignment to `network`" in inference.obstacle
 
 
 def test_a_bug_beyond_the_base_case_is_found():
@@ -123,12 +186,13 @@ def test_a_violation_at_another_size_is_a_warning_in_the_first_line(crowd):
     assert ", for these parameters: " in proof.sentence()
     assert proof.sentence().endswith(f"; warning: with clients {crowd}, exclusive is violated")
     assert [notice.kind for notice in proof.list_notices()] == ["warning"]
+    assert f"`dscheck explore` with clients {crowd} shows" in str(proof)
 
 
 def test_a_bug_that_no_search_reaches_blocks_the_proof():
     proof = prove(type("Crowded", (Crowded,), {"crowd": 40}))
     assert (proof.verdict, proof.free_parameters) == (Verdict.HOLDS, ())
-    assert "steal keeps exclusive, but Z3 could not show that for all" in proof.inference.obstacle
+    assert "Z3 could not show that steal keeps exclusive" in proof.inference.obstacle
 
 
 def test_a_refusal_has_its_line_and_the_search_is_the_proof():

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.search.diagnostics.accounting import describe_bounds, describe_zero_budgets
-from dscheck.checker.search.proof.parameterized.result import OtherViolation
+from dscheck.checker.search.proof.parameterized.result import OtherViolation, list_numbers
 from dscheck.checker.search.request import DeferredModel
 
 if TYPE_CHECKING:
@@ -45,8 +45,7 @@ def _count_added_nodes(model: Model, name: str) -> int:
 
 
 def _list_larger(model: Model) -> Iterator[dict[str, int]]:
-    numbers = (name for name, one in model.parameters().items() if type(one.default) is int and not one.fault)
-    added = {name: count for name in numbers if (count := _count_added_nodes(model, name)) > 0}
+    added = {name: count for name in list_numbers(model) if (count := _count_added_nodes(model, name)) > 0}
     for more in _GROWTH:
         if len(model.layout.nodes) + more * sum(added.values()) <= _MAX_NODES:
             yield {name: model.params[name] + more for name in added}

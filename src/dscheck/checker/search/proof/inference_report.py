@@ -12,13 +12,18 @@ from dscheck.common.text import Line
 
 
 def format_scope(inference: Inference) -> str:
-    """Return such as "any number of nodes, and any terms"."""
-    counted = [name for name in inference.sizes if name.endswith("s")]
-    others = [name for name in inference.free if name not in counted]
-    scopes = [f"any number of {join_with_and(counted)}"] if counted else []
-    if others:
-        scopes.append(f"any value of {join_with_and(others)}")
-    return ", and ".join(scopes)
+    """Return such as "any number of nodes from 2, and any value of terms, with keys 2"."""
+    counted, others = list[str](), list[str]()
+    for name, values in inference.free.items():
+        is_count = name in inference.sizes and name.endswith("s")
+        (counted if is_count else others).append(
+            f"{name} from {values.least}" if values.is_narrowed else name
+        )
+    kinds = (("number", counted), ("value", others))
+    scope = ", and ".join(f"any {kind} of {join_with_and(names)}" for kind, names in kinds if names)
+    if inference.fixed:
+        scope += f", with {_format_parameters(inference.fixed)}"
+    return f"{scope}, if {join_with_and(inference.provisos)}" if inference.provisos else scope
 
 
 def _format_parameters(parameters: Mapping[str, Any]) -> str:
@@ -34,7 +39,7 @@ def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tup
     if inference.is_proved and inference.free:
         ranges = (
             f"{name} from {least}" + ("" if most is None else f" to {most}")
-            for name, (least, most) in inference.free.items()
+            for name, (least, most, _) in inference.free.items()
         )
         yield "free", ", ".join(ranges)
         if fixed := [f"{name} {value}" for name, value in params.items() if name not in inference.free]:
@@ -43,6 +48,11 @@ def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tup
         yield (
             "others" if inference.is_proved and inference.free else "any size",
             f"no proof; {inference.obstacle}",
+        )
+    if inference.violation is not None:
+        yield (
+            "violation",
+            f"`dscheck explore` with {_format_parameters(inference.violation.parameters)} shows the run",
         )
     if inference.is_proved:
         yield (
@@ -76,7 +86,8 @@ def to_json(inference: Inference) -> dict[str, Any]:
     blocker, violation = inference.blocker, inference.violation
     return {
         "is_proved": inference.is_proved,
-        "free": {name: {"least": least, "most": most} for name, (least, most) in inference.free.items()},
+        "free": {name: {"least": one.least, "most": one.most} for name, one in inference.free.items()},
+        "provisos": list(inference.provisos),
         "lemmas": list(inference.lemmas),
         "obstacle": inference.obstacle,
         "blocker": blocker

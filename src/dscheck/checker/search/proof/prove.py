@@ -469,7 +469,7 @@ class _Prover:
         unaudited = tuple(find_unaudited(self._system)) if self._request.strict and needs_audits else ()
         checked = self._counters.checked if inferred is None else inferred.rules
         assumptions = (
-            *(describe_bounds(self._model) if inferred is None else inferred.assumptions),
+            *(describe_bounds(self._model) if inferred is None else inferred.provisos),
             *describe_zero_budgets(self._model),
             *describe_simplifications(self._model).assumptions,
             *(one.text for one in review_service_uses(self._model) if not one.is_warning),

@@ -2,6 +2,7 @@
 
     strategy.py       the entry point: chooses the free parameters of each attempt
     attempt.py        translates, samples, infers and checks, for one set of them
+    coverage.py       finds the values that a proof covers
     description.py    turns the outcome into text
     result.py         `Inference`, the outcome
     work.py           the limit of the work

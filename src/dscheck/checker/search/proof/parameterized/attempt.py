@@ -93,7 +93,7 @@ class Attempt:
         except Unconfirmed as error:
             return Inference(obstacle=describe_unconfirmed(error.obligation))
         except Stuck:
-            obstacle = "no lemma was found that excludes the state below"
+            obstacle = "no lemma was found that excludes the counterexample to induction"
         except (OutOfWork, TooHard, TooLarge):
             obstacle = "the search for lemmas reached its limit"
         blocker = self._blocker and describe_blocker(*self._blocker)

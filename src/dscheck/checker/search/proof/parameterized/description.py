@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.messages import Message, format_route
-from dscheck.checker.search.proof.parameterized.logic.terms import Op, Sort, SortKind
-from dscheck.checker.search.proof.parameterized.result import Blocker, Inference
+from dscheck.checker.search.proof.parameterized.coverage import find_ranges, list_provisos
+from dscheck.checker.search.proof.parameterized.logic.terms import Sort, SortKind
+from dscheck.checker.search.proof.parameterized.result import Blocker, Inference, list_numbers
 from dscheck.checker.search.proof.parameterized.samples.instances import list_size_parameters
 from dscheck.checker.search.proof.parameterized.samples.states import Datum, read_datum, read_state
 from dscheck.checker.search.proof.parameterized.translation.shapes import list_field_names
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
     from dscheck.checker.search.proof.parameterized.inference.lemmas import Invariant
     from dscheck.checker.search.proof.parameterized.translation.system import TransitionSystem
 
+_SMALL_STATE: Final = 24
+"""Of a larger state, only the variables that the failure depends on are shown."""
 _HEADER: Final = "; A proof by dscheck. Each check-sat must answer unsat.\n"
 
 
@@ -41,6 +44,7 @@ def describe_proof(system: TransitionSystem, scripts: Mapping[Obligation, str]) 
             taken.add(name := invariant.source.choose_name(taken))
             names[invariant] = name
             lemmas.append(invariant.source.format(name))
+    ranges = find_ranges(system)
     own = {declared.name for declared in system.model.declared("lemma")}
     queries = (
         f"; {step.name!a} keeps {names[invariant]!a}\n(set-logic ALL)\n{script}\n(check-sat)\n(reset)\n"
@@ -49,24 +53,15 @@ def describe_proof(system: TransitionSystem, scripts: Mapping[Obligation, str]) 
     )
     return Inference(
         is_proved=True,
-        free={name: system.ranges[name] for name in system.free},
+        free=ranges,
+        fixed={name: system.model.params[name] for name in list_numbers(system.model) if name not in ranges},
         sizes=tuple(list_size_parameters(system)),
         lemmas=tuple(lemmas),
         own_lemmas=tuple(one.name for one in invariants if one.name in own),
-        assumptions=tuple(_list_assumptions(system)),
+        provisos=tuple(list_provisos(system, ranges)),
         rules=len(system.steps),
         certificate=_HEADER + "".join(queries),
     )
-
-
-def _list_assumptions(system: TransitionSystem) -> Iterator[str]:
-    """Yield what the ranges of the free parameters do not say."""
-    least = {system.parameters[name]: low for name, (low, _) in system.ranges.items()}
-    for group in system.world.groups:
-        if group.count.op is not Op.CONSTANT and least.get(group.count, 0) < 1:
-            yield f"there is at least one {group.cls.__name__}"
-    if system.world.has_invalid_parameters:
-        yield "setup accepts the parameters"
 
 
 def describe_unconfirmed(obligation: Obligation) -> str:
@@ -76,7 +71,7 @@ def describe_unconfirmed(obligation: Obligation) -> str:
         if invariant.evaluate is None
         else f"keeps {invariant.name or 'an inferred lemma'}"
     )
-    return f"in small instances {step.name} {claim}, but Z3 could not show that for all"
+    return f"Z3 could not show that {step.name} {claim}, which may be false in a large instance"
 
 
 def describe_blocker(invariant: Invariant, cti: Counterexample) -> Blocker:
@@ -89,8 +84,11 @@ def describe_blocker(invariant: Invariant, cti: Counterexample) -> Blocker:
     roots = [
         root for root in system.shapes if any(term.symbols & read for term in list_terms(system.state[root]))
     ]
+    state = read_state(system.shapes, system.state, cti.state, {})
+    if len(state) > _SMALL_STATE:
+        state = {(root, position): datum for (root, position), datum in state.items() if root in roots}
     lines = []
-    for (root, position), datum in read_state(roots, system.state, cti.state, {}).items():
+    for (root, position), datum in state.items():
         if isinstance(root, Channel):
             lines += [f"in flight: {_format(world, message)}" for message in datum[1]]
         else:

@@ -4,7 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+
+def list_numbers(model: Model) -> list[str]:
+    """Return the parameters that can be free."""
+    return [name for name, one in model.parameters().items() if type(one.default) is int and not one.fault]
+
+
+class Range(NamedTuple):
+    least: int
+    most: int | None
+    is_narrowed: bool = False
+    """Whether the parameter's declaration allows a value below `least`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,15 +48,18 @@ class OtherViolation:
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Inference:
     is_proved: bool = False
-    free: Mapping[str, tuple[int, int | None]] = field(default_factory=dict)
-    """The parameters that the proof covers all values of, each with its least and greatest value."""
+    free: Mapping[str, Range] = field(default_factory=dict)
+    """The parameters that the proof covers all values of."""
     sizes: tuple[str, ...] = ()
     """Those among them that give numbers of nodes."""
     lemmas: tuple[str, ...] = ()
     """The source of each inferred lemma."""
     own_lemmas: tuple[str, ...] = ()
     """The names of the user's lemmas that are proved too."""
-    assumptions: tuple[str, ...] = ()
+    provisos: tuple[str, ...] = ()
+    """The further conditions on the free parameters."""
+    fixed: Mapping[str, int] = field(default_factory=dict)
+    """The integer parameters that are not free, apart from fault budgets."""
     rules: int = 0
     """The number of steps in the translation."""
     certificate: str = ""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.search.proof.parameterized.attempt import Attempt
 from dscheck.checker.search.proof.parameterized.logic.terms import term_table
-from dscheck.checker.search.proof.parameterized.result import Inference, OtherViolation
+from dscheck.checker.search.proof.parameterized.result import Inference, OtherViolation, list_numbers
 from dscheck.checker.search.proof.parameterized.samples.sampling import Violated
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 from dscheck.checker.search.proof.parameterized.work import SECOND, OutOfWork, Work
@@ -106,8 +106,7 @@ class _Strategy:
 
     def _list_attempts(self) -> Iterator[Attempt]:
         """Yield those for as many parameters as can be free, then for the sizes, then for each size alone."""
-        declared = self._model.parameters()
-        names = [name for name, one in declared.items() if type(one.default) is int and not one.fault]
+        names = list_numbers(self._model)
         if (widest := self._translate(names)) is None:
             singles = {name: one for name in names if (one := self._translate([name]))}
             free: list[str] = []

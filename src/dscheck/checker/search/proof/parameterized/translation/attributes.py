@@ -11,6 +11,8 @@ from types import FunctionType, ModuleType
 from typing import Any, Final
 
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.tables import Each
 from dscheck.checker.notation.variables import DictVariable, SetVariable, TableVariable, Variable
 from dscheck.checker.search.proof.parameterized.logic.terms import (
@@ -292,6 +294,9 @@ def set_attribute(run: Evaluator, owner: Value, name: str, value: Value) -> None
         raise Unsupported("an assignment to an attribute of a record or an object")
     group, selector = _locate(run, owner)
     variable = run.world.variables.get((group, name))
+    base = Model if group is None else Node
+    if variable is None and (hasattr(base, name) or name in inspect.get_annotations(base)):
+        raise Unsupported(f"an assignment to `{name}`, which is a member of {base.__name__}")
     if variable is None and run.world.in_setup:
         variable = run.world.variables[group, name] = StateVariable(group, name, is_constant=True)
         default = inspect.getattr_static(find_class(run, owner), name, _MISSING)

@@ -197,7 +197,6 @@ class Interpreter(Evaluator):
         is_about_parameters = not (self.path.free or self.path.depth or self.unordered_loops)
         if self.world.in_setup and is_about_parameters and self.guard is TRUE and not is_caught:
             self.world.assumptions.append(implies(self.path, self.error))
-            self.world.has_invalid_parameters = True
         self.fail()
         self.path = FALSE
 

@@ -97,8 +97,6 @@ class World:
         self.assumptions: list[Term] = []
         """What the free parameters satisfy in every valid instance."""
         self.budgets = {name for name, one in model.parameters().items() if one.fault}
-        self.has_invalid_parameters = False
-        """Whether `setup` raises for some."""
         self.in_setup = True
         self.has_tables = False
         """Whether the keys of a table were listed. They would lack any later node."""
