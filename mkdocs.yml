@@ -220,7 +220,7 @@ nav:
       - design/development.md
       - design/architecture.md
       - design/model-checker.md
-      - design/proofs.md
+      - design/provers.md
       - design/history-checker.md
       - design/fault-testing.md
       - design/supervisor.md

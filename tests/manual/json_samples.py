@@ -38,6 +38,26 @@ class Dim(Lamps):
     def dim(self, lamp: Lamp):
         return lamp.level < self.top
 
+class Low(Lamps):
+    @always
+    def low(self, lamp: Lamp):
+        return lamp.level < 3
+
+class Summed(Model):
+    top: int = param(2)
+    count: int = var(0)
+    total: int = var(0)
+
+    @action
+    def add(self):
+        require(self.count < self.top)
+        self.count += 1
+        self.total += 2
+
+    @always
+    def limited(self):
+        return self.total <= 2 * self.top
+
 class Raises(Lamps):
     @action
     def divide(self, lamp: Lamp):
@@ -189,7 +209,13 @@ COMMANDS = {
         (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),
     ],
     "sweep": [(1, "sweep lamps.py:Dim --top 1 --workers 1 --into swept")],
-    "proof": [(0, "prove lamps.py:Lamps"), (1, "prove lamps.py:Dim"), (3, "prove pair.py --no-infer")],
+    "proof": [
+        (0, "prove lamps.py:Lamps"),
+        (0, "prove lamps.py:Low"),
+        (0, "prove lamps.py:Summed"),
+        (1, "prove lamps.py:Dim"),
+        (3, "prove pair.py --no-infer"),
+    ],
     "mutation": [
         (1, "mutate pair.py --workers 1"),
         (3, "mutate pair.py --only nothing"),

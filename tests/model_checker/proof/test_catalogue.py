@@ -47,7 +47,7 @@ def test_no_mutant_is_proved(mutant: Any) -> None:
     if mutant.breaks in properties:
         assert verdict is Verdict.VIOLATED
     if verdict is Verdict.VIOLATED:
-        proof = prove(mutant(**mutant.caught.params), search=1, infer=False)
+        proof = prove(mutant(**mutant.caught.params), search=1)
         assert proof.verdict is not Verdict.HOLDS, proof
 
 

@@ -139,4 +139,4 @@ def test_a_proof_is_undecided_if_its_time_ends_during_the_audit(monkeypatch):
         run(self, path, states, budget, **options)
 
     monkeypatch.setattr(dict_order.DictOrderAudit, "run", expire)
-    assert prove(Buffer(), search=3, infer=False).verdict is Verdict.UNDECIDED
+    assert prove(Buffer(), search=3).verdict is Verdict.UNDECIDED

@@ -33,11 +33,14 @@ REPORTS = ("text", "html", "page.html", "to_html", "_repr_html_", "__str__", "fa
 """These have their own tables of undecided parts, and may separate a doubt from its remedy."""
 TRACE_FORMATS = {"svg", "mermaid", "itf", "dot"}
 """These have one trace, and no verdict."""
-OTHER_OUTPUT_OPTIONS = {"force", "verbose", "into", "progress", "all-steps", "hide", "profile", "coverage"}
+OTHER_OUTPUT_OPTIONS = {
+    *("force", "verbose", "into", "progress", "all-steps", "hide", "profile", "coverage"),
+    "certificate",
+}
 WITHOUT_VERDICT = {"convert", "graph", "guide", "models", "new", "stats", "step"}
 METHOD_READERS = {"to_html": read_page, "_repr_html_": read_page, "__str__": str, "to_junit": read_junit}
-OTHER_METHODS = {"to_json", "to_itf", "to_networkx"}
-"""`--json` calls the first. The others have a trace or a graph, and no verdict."""
+OTHER_METHODS = {"to_json", "to_itf", "to_networkx", "to_certificate"}
+"""`--json` calls the first. The others have a trace, a graph or a solver's input, and no verdict."""
 RESULT_CLASSES = {
     "dscheck.checker.mutation.report.MutationReport",
     "dscheck.checker.search.proof.proof.Proof",

@@ -174,9 +174,16 @@ def test_a_setting_of_dscheck_cannot_depend_on_a_free_parameter():
     assert "an assignment to `network`" in inference.obstacle
 
 
-def test_a_bug_beyond_the_base_case_is_found():
+def test_a_bug_beyond_the_base_case_is_found(monkeypatch):
+    monkeypatch.setattr("dscheck.checker.search.proof.proof.DEFAULT_SEARCH_STATES", 1)
     proof = prove(Crowded, clients=3, search=1)
     assert (proof.verdict, len(proof.trace.steps)) == (Verdict.VIOLATED, 2)
+    assert proof.base_case.states > 1
+
+
+def test_a_lower_limit_of_the_search_is_kept():
+    proof = prove(Crowded, clients=3, search=1)
+    assert (proof.verdict, proof.base_case.states, proof.inference) == (Verdict.UNDECIDED, 1, None)
 
 
 @pytest.mark.parametrize("crowd", [3, 6], ids=["in the samples", "in later walks"])

@@ -61,7 +61,8 @@ class ProofRequest:
         Option(
             "Proof",
             "switch",
-            "Infer lemmas, try all sizes, and accept a complete search. --k and --houdini turn this off.",
+            "Infer lemmas, try all sizes, and accept a complete search. Off with --k, --houdini "
+            "or a lower --search.",
             default_text="on",
         ),
     ] = True
@@ -71,8 +72,9 @@ class ProofRequest:
 
     @property
     def infers(self) -> bool:
-        """`k` and `houdini` ask for an induction with the user's lemmas alone."""
-        return self.infer and self.k == 1 and not self.houdini
+        """`k` and `houdini` ask for an induction with the user's lemmas alone. Inference searches
+        many more states than a lowered `search` allows."""
+        return self.infer and self.k == 1 and not self.houdini and self.search >= DEFAULT_SEARCH_STATES
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""`prove`: proves the invariants of a model. docs/design/proofs.md has the order of its phases.
+"""`prove`: proves the invariants of a model. docs/design/provers.md has the order of its phases.
 
 The base case and the inductive step are repeated with fewer invariants if one fails that may be dropped:
 
@@ -115,8 +115,8 @@ def prove(
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         search: the state limit of the base case. A CTI is a real violation if this search reaches it.
         strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
-        infer: if False, or with `k` or `houdini`, use only the model's lemmas and the given parameters. A
-            counterexample to induction then leaves the verdict undecided, even after a complete search.
+        infer: if False, or with `k`, `houdini` or a lower `search`, use only the model's lemmas and the given
+            parameters. A counterexample to induction then leaves it undecided, even after a complete search.
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning. A reached limit still
             returns a result.
         progress: called periodically with the statistics so far.
@@ -251,6 +251,7 @@ class _Prover:
                 self._has_searched_all = automatic.complete_search is not None
                 break
             if not self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
+                self._base_stats = BaseCaseStats(result.states, result.depth, is_complete=False)
                 return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
             if not self._properties:
                 return None
