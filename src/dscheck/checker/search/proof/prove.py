@@ -251,7 +251,7 @@ class _Prover:
                 self._has_searched_all = automatic.complete_search is not None
                 break
             if not self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
-                self._base_stats = BaseCaseStats(result.states, result.depth, is_complete=False)
+                self._base_stats = BaseCaseStats(result.states, result.depth or 0, is_complete=False)
                 return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
             if not self._properties:
                 return None
