@@ -328,7 +328,7 @@ def test_a_proof_shows_no_second_step_if_an_invariant_raises():
             require(2 in self.status)
             self.status[1] = "placed"
 
-    lines = str(prove(Raises())).splitlines()
+    lines = str(prove(Raises(), infer=False)).splitlines()
     assert lines[0].endswith("needs_the_first() raises KeyError after repeat()")
     assert [line for line in lines if line.endswith("  repeat()")] == ["  1  repeat()"]
 
