@@ -1,6 +1,6 @@
 """The run that docs/benchmarks.md reports: `python -m benchmarks --into DIR`.
 
-It takes about 50 CPU minutes, and up to a minute for each search of the part `walks`.
+docs/design/development.md has its duration, samples and repetitions.
 
 Each part's output is saved as DIR/PART.txt. A part that has its file is not run again, so an interrupted run
 continues; delete the file to repeat a part. The exit code is 1 if that of a part was not 0, which for

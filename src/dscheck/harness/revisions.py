@@ -6,7 +6,7 @@ does is a new field here, and no other code compares revisions:
 >>> find_rules(2).holds_delayed_messages, find_rules(2).stops_at_tearable_writes
 (True, False)
 
-Release 0.3.0 wrote revision 1, and the releases 0.4.0 to 0.8.0 wrote the revisions 3 to 7.
+Release 0.3.0 wrote revision 1, and the releases 0.4.0 to 0.9.0 wrote the revisions 3 to 8.
 """
 
 from __future__ import annotations
