@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from dscheck import explore
 from support.command import dscheck
 
 pytestmark = pytest.mark.slow
@@ -68,3 +69,17 @@ def test_the_search_for_the_run_is_audited_as_requested(tmp_path):
     run = dscheck("explore", model, "--property", "ends_at_two", "--audit", "none", "--json", saved)
     assert run.exit_code == 0, run.output
     assert len(json.loads(saved.read_text())["goal_run"]["trace"]["steps"]) == 2
+
+
+@pytest.mark.parametrize(("option", "value"), [("workers", 1), ("direct", "on"), ("compile", "off")])
+def test_the_search_for_the_run_executes_as_requested(tmp_path, monkeypatch, option, value):
+    values = []
+
+    def record(model, **options):
+        values.append(options.get(option))
+        return explore(model, **options)
+
+    monkeypatch.setattr("dscheck.cli.commands.explore.search", record)
+    run = dscheck(*EXPLORE, "--property", "all_commit", f"--{option}", value, "--json", tmp_path / "out.json")
+    assert run.exit_code == 0, run.output
+    assert values == [value, value]

@@ -117,7 +117,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     with Phase(phases.REPORT) as writing:
         if result.finding is None and any(name in output_files for name in ("json", *_SINGLE_TRACE_FORMATS)):
             with located_errors(model):
-                result = replace(result, goal_run=_find_goal_run(result, deferred))
+                result = replace(result, goal_run=_find_goal_run(result, deferred, options["workers"]))
         _outputs.write(result, output_files)
     if result.shows_profile:
         for table in tabulate_phases(_add_phases(result, writing.seconds).phases, result.parallel_phases):
@@ -146,7 +146,7 @@ def _list_traceable_goals(result: Result) -> list[Goal]:
     return [goal for goal in result.goals if goal.reached and not (result.walks or goal.is_only_walked)]
 
 
-def _find_goal_run(result: Result, model: Any) -> GoalRun | None:
+def _find_goal_run(result: Result, model: Any, workers: int | None) -> GoalRun | None:
     """Return a run to the first goal that was reached, if the user has selected properties or coverage."""
     request, goals = result.request, _list_traceable_goals(result)
     if not goals or not (request.properties or request.coverage):
@@ -163,6 +163,9 @@ def _find_goal_run(result: Result, model: Any) -> GoalRun | None:
             deadlock=False,
             auto_walks=False,
             audit=request.audit,
+            direct=request.direct,
+            compile=request.compile,
+            workers=workers,
             states=_MAX_GOAL_STATES,
             time=request.time,
             memory=request.memory,
