@@ -231,8 +231,8 @@ def _include_divergence(result: Verification, history: History, checker: _Checke
     """Add the level `eventual`, that replicas converge, if the final reads violate it after a fault.
 
     A weak level may hold although the replicas never agree again. The check is skipped if an earlier one was
-    aborted, or if the history satisfies a level that allows no stale reads at all. If a limit cuts the
-    check short, the level is added as undecided.
+    aborted, or if the history satisfies a level that allows no stale reads at all. If a limit or Ctrl-C cuts
+    the check short, the level is added as undecided.
     """
     if history.final is None or not history.events or result.abort_reason:
         return result
@@ -240,8 +240,11 @@ def _include_divergence(result: Verification, history: History, checker: _Checke
         return result
     with suppress(DscheckError):  # `eventual` may not apply to the data type
         extended = _include_level(result, history, checker, "eventual")
-        verdict = extended.level_result("eventual").verdict
-        if verdict is Verdict.VIOLATED or (verdict is Verdict.UNDECIDED and checker.reached_limit):
+        entry = extended.level_result("eventual")
+        is_cut_short = any(
+            (checker.reached_limit, extended.abort_reason, entry.is_stopped_by_limit, entry.interrupted)
+        )
+        if entry.verdict is Verdict.VIOLATED or (entry.verdict is Verdict.UNDECIDED and is_cut_short):
             levels = (*result.requested_levels, "eventual")
             return replace(extended, requested_levels=levels, remarks=result.remarks)
     return result
@@ -295,6 +298,7 @@ def _include_level(
     merged = {entry.level: entry for entry in (*others, *result.level_results)}
     return replace(
         result,
+        history=history if result.abort_reason else result.history,  # one that was not read is empty
         level_results=tuple(propagate_verdicts(list(merged.values()), IMPLICATIONS)),
         strongest_satisfied=select_strongest((*default.strongest_satisfied, *result.strongest_satisfied)),
         weakest_violated=select_weakest((*default.weakest_violated, *result.weakest_violated)),

@@ -6,6 +6,7 @@ import json
 import sqlite3
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from threading import Barrier, Event
 from types import SimpleNamespace
@@ -14,6 +15,7 @@ import pytest
 
 from dscheck import Recorder, Verdict, read, verify
 from dscheck.common.errors import DscheckError
+from dscheck.common.limits import LimitReached
 from dscheck.harness.environment import Deadline
 from dscheck.recording.load import RealLoad
 from dscheck.recording.processes import wait_until
@@ -323,12 +325,9 @@ def test_a_linearizable_log_must_keep_its_records(final_reads, status: int, tmp_
     assert check_run(path, JsonLinesSystem, "linearizable").exit_code == status
 
 
-@pytest.mark.slow
-def test_a_run_does_not_pass_if_the_time_ends_before_its_replicas_are_compared(tmp_path, monkeypatch) -> None:
-    def verify_slowly(history, **options):
-        with speed_up_clock(10**12 if options["consistency"] == ["eventual"] else 1):
-            return verify(history, **options)
-
+@pytest.fixture
+def diverged(tmp_path):
+    """The arguments of `check_run` for a run that keeps its level, but whose replicas differ in the end."""
     with Recorder(tmp_path / "history.jsonl") as recorder:
         with recorder.transaction(process=1) as first, recorder.transaction(process=2) as second:
             first.write("x", 1)
@@ -341,8 +340,56 @@ def test_a_run_does_not_pass_if_the_time_ends_before_its_replicas_are_compared(t
                 transaction.read("x", process)
     arguments = (recorder.path, JsonLinesSystem, "read-committed")
     assert check_run(*arguments).level_result("eventual").verdict is Verdict.VIOLATED
+    return arguments
+
+
+@pytest.mark.slow
+def test_a_run_does_not_pass_if_the_time_ends_before_its_replicas_are_compared(diverged, monkeypatch) -> None:
+    def verify_slowly(history, **options):
+        with speed_up_clock(10**12 if options["consistency"] == ["eventual"] else 1):
+            return verify(history, **options)
+
     monkeypatch.setattr(recorded_check, "verify", verify_slowly)
-    assert check_run(*arguments, seconds=3600).verdict is Verdict.UNDECIDED
+    assert check_run(*diverged, seconds=3600).verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("stage", "error"),
+    [
+        ("_read", LimitReached("time")),
+        ("_read", MemoryError()),
+        ("interpret", LimitReached("memory")),
+        ("interpret", KeyboardInterrupt()),
+    ],
+    ids=repr,
+)
+def test_a_run_does_not_pass_if_the_comparison_of_its_replicas_is_aborted(
+    diverged, monkeypatch, stage, error
+):
+    stages = sys.modules["dscheck.consistency.verify"]
+    run_stage = getattr(stages, stage)
+
+    def abort(history, request, **options):
+        if list(request.consistency) == ["eventual"]:
+            raise error
+        return run_stage(history, request, **options)
+
+    monkeypatch.setattr(stages, stage, abort)
+    result = check_run(*diverged)
+    assert result.verdict is Verdict.UNDECIDED
+    assert result.sentence().startswith("history.jsonl is undecided")
+
+
+@pytest.mark.slow
+def test_a_run_does_not_pass_if_ctrl_c_comes_before_its_replicas_are_compared(diverged, monkeypatch):
+    def interrupt_last_level(history, **options):
+        result = verify(history, **options)
+        *others, last = result.level_results
+        return replace(result, level_results=(*others, replace(last, interrupted=True)))
+
+    monkeypatch.setattr(recorded_check, "verify", interrupt_last_level)
+    assert check_run(*diverged).verdict is Verdict.UNDECIDED
 
 
 def test_a_drained_queue_that_lost_jobs_needs_no_search() -> None:
