@@ -49,6 +49,9 @@ def report(
             outcome = f"violated after {run.trace_length} steps" if run.is_violated else run.verdict
             print(f"{name}, {mode}, seed {seed}: {outcome}, {run.cpu:.1f} CPU s", flush=True)
             runs[name].append(run)
+            misses = sum(not run.is_violated for run in runs[name])
+            if not fixed and 2 * misses >= seeds:  # the median is a miss, whatever the other seeds find
+                break
     if fixed:
         alarms = [run.is_violated for series in runs.values() for run in series]
         print(f"\n{mode}: false alarms in {sum(alarms)} of {len(alarms)} runs\n", flush=True)

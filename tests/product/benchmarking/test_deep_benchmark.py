@@ -49,6 +49,23 @@ def test_misses_count_in_the_median():
     assert detection.summarize([early, missed, missed]) == ["none", "1 of 3", "20"]
 
 
+@pytest.mark.parametrize(
+    ("finds", "fixed", "summary"),
+    [
+        ("nynny", False, "| counter | none | 1 of 4 |"),
+        ("nnyyy", False, "| counter | 1.0 | 3 of 5 |"),
+        ("nnnny", True, "false alarms in 1 of 5 runs"),
+    ],
+)
+def test_seeds_are_left_out_only_once_the_median_is_a_miss(finds, fixed, summary, monkeypatch, capsys):
+    def search(program, name, mode, seed, seconds, fixed):
+        return Run(1.0, "violated" if finds[seed] == "y" else "undecided")
+
+    monkeypatch.setattr(detection, "search", search)
+    detection.report(DSCHECK, ["counter"], "walks", seeds=5, seconds=60, fixed=fixed)
+    assert summary in capsys.readouterr().out
+
+
 def test_a_killed_command_is_a_miss():
     assert explore(["sh", "-c", "kill -KILL $$"], MODELS["raft_figure8"], []).verdict == "killed"
 
