@@ -10,12 +10,14 @@ detection also follows a missed bug.
 from __future__ import annotations
 
 import argparse
+import compileall
 import json
 import shlex
 import shutil
 import subprocess
 import sys
 from collections.abc import Mapping
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -126,6 +128,15 @@ def _list_missing(part: Part, paths: Mapping[str, Path]) -> list[str]:
     return missing
 
 
+def _compile_package() -> None:
+    """Write dscheck's bytecode, as pip does. With PYTHONDONTWRITEBYTECODE, each command would compile it."""
+    spec = find_spec("dscheck")
+    if spec is None:
+        sys.exit("dscheck is not installed. Run `maturin develop --release`.")
+    for folder in spec.submodule_search_locations or ():
+        compileall.compile_dir(folder, quiet=1)
+
+
 def _run(arguments: list[str], output: Path) -> int:
     """Return the exit code. `output` appears only when the command has ended."""
     partial, start = output.with_suffix(".partial"), read_cpu_seconds()
@@ -153,6 +164,7 @@ def main() -> None:
         args.into.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         sys.exit(f"--into: cannot create the folder {args.into}: {error.strerror}")
+    _compile_package()
     has_failed = False
     for name, part in parts.items():
         output = args.into / f"{name}.txt"

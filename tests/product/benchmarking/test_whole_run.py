@@ -4,6 +4,9 @@ import argparse
 import sys
 from collections import defaultdict
 from importlib import import_module
+from importlib.util import cache_from_source
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -36,6 +39,26 @@ def test_a_benchmark_accepts_the_arguments_of_its_part(name, monkeypatch):
         module.main()
 
 
+@pytest.fixture
+def package(tmp_path_factory, monkeypatch):
+    """An empty folder that the run takes for dscheck's package."""
+    folder = tmp_path_factory.mktemp("package")
+    spec = SimpleNamespace(submodule_search_locations=[str(folder)])
+    monkeypatch.setattr(whole_run, "find_spec", lambda name: spec)
+    return folder
+
+
+def test_a_run_writes_the_bytecode_even_if_imports_do_not(package, tmp_path, monkeypatch):
+    (package / "module.py").touch()
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    monkeypatch.setattr(whole_run, "PARTS", {})
+    monkeypatch.setattr(sys, "argv", ["benchmarks", "--into", str(tmp_path)])
+    with pytest.raises(SystemExit, match="0"):
+        whole_run.main()
+    assert Path(cache_from_source(package / "module.py")).exists()
+
+
+@pytest.mark.usefixtures("package")
 def test_a_run_saves_skips_and_continues(tmp_path, monkeypatch, capsys):
     parts = {
         "done": whole_run.Part("startup --help"),
