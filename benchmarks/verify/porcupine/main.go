@@ -52,6 +52,7 @@ func partitionBy(keyOf func(input interface{}) string) func([]porcupine.Operatio
 var register = porcupine.Model{
 	Partition: partitionBy(func(input interface{}) string { return input.(asked).key }),
 	Init:      func() interface{} { return "nil" },
+	Hash:      func(state interface{}) uint64 { return hashText(state.(string)) },
 	Step: func(state, input, output interface{}) (bool, interface{}) {
 		in, out, now := input.(asked), output.(answer), state.(string)
 		switch in.function {
