@@ -57,7 +57,8 @@ def _run(job: Job, runs: int, program: Path | None, folder: Path) -> report.Figu
 def _measure_logs(
     dataset: str, files: Sequence[Path], runs: int, program: Path | None
 ) -> report.Figure | None:
-    """Measure Porcupine's own test logs."""
+    """Measure Porcupine's own test logs, except for the empty one, which dscheck refuses."""
+    files = [file for file in files if file.stat().st_size]
     if not files:
         return None
     dscheck_runs: list[dict[str, Any]] = []

@@ -381,6 +381,16 @@ def test_verify_job_reports_its_cost_and_exports_its_history(tmp_path: Path) -> 
     assert all(len(row.split()) == 7 for row in rows)
 
 
+@pytest.mark.slow
+def test_an_empty_log_of_porcupine_is_left_out(tmp_path: Path) -> None:
+    from benchmarks.verify.__main__ import _measure_logs
+
+    empty, log = tmp_path / "etcd_0.log", tmp_path / "etcd_1.log"
+    empty.touch()
+    log.write_text("".join(f"INFO  jepsen.util - 0\t{kind}\t:write\t1\n" for kind in (":invoke", ":ok")))
+    assert _measure_logs("etcd", [empty, log], runs=1, program=None).name == "etcd-1-logs"
+
+
 def test_verify_report_has_the_median_and_the_peer() -> None:
     from benchmarks.verify.jobs import JOBS
     from benchmarks.verify.report import Figure, lines
