@@ -280,8 +280,8 @@ impl Threads {
 
     /// Sets `has_ready_file` in all threads, by one system call. Returns whether `further` is readable.
     pub fn poll_files(&mut self, further: Option<&File>) -> bool {
-        let mut entries = SmallVec::<[libc::pollfd; 32]>::new();
-        let mut owners = SmallVec::<[usize; 32]>::new();
+        let mut entries = SmallVec::<libc::pollfd, 32>::new();
+        let mut owners = SmallVec::<usize, 32>::new();
         for (index, thread) in self.0.iter_mut().enumerate() {
             thread.has_ready_file = false;
             // A thread that may have a signal counts as ready anyway. Its files are not polled, because a

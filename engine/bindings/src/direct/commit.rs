@@ -181,8 +181,7 @@ impl<'py> Commit<'_, 'py> {
         before: impl Iterator<Item = u32>,
     ) -> PyResult<()> {
         let cell = &self.cells[number as usize];
-        let (stride, mut present) =
-            (if cell.form == Form::Set { 1 } else { 2 }, SmallVec::<[u32; 32]>::new());
+        let (stride, mut present) = (if cell.form == Form::Set { 1 } else { 2 }, SmallVec::<u32, 32>::new());
         for (position, member) in children.chunks_exact(stride).enumerate() {
             let Some(slot) = self.find_slot(cell, &member[0])? else {
                 self.new_members.push((number, member[0].clone()));
@@ -190,7 +189,7 @@ impl<'py> Commit<'_, 'py> {
             };
             present.push(slot);
             if let [key, value] = member {
-                let mut entry = SmallVec::<[Part; 2]>::new();
+                let mut entry = SmallVec::<Part, 2>::new();
                 entry.push(self.number_part(value, cell, Some(Step::Key(key)))?);
                 if cell.has_positions {
                     entry.extend(self.parts.number_immutable(position.into_pyobject(self.py)?.as_any())?);

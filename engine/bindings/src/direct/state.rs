@@ -116,7 +116,7 @@ impl DirectState {
     /// Returns the version of a cell with several slots.
     fn number_contents(&mut self, number: usize) -> u32 {
         let cell = &self.cells[number];
-        let mut contents: SmallVec<[u32; 32]> = match cell.form {
+        let mut contents: SmallVec<u32, 32> = match cell.form {
             Form::Set => cell.present.as_slice().into(),
             Form::Dict => cell.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect(),
             _ => (0..cell.entries.len())

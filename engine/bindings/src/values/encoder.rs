@@ -418,7 +418,7 @@ impl Encoder {
         observed: &mut Option<(&mut Observer, Site)>,
         stack: &mut Stack<'_, 'py>,
     ) -> PyResult<bool> {
-        let (mut starts, mut is_mutable) = (SmallVec::<[usize; 8]>::new(), false);
+        let (mut starts, mut is_mutable) = (SmallVec::<usize, 8>::new(), false);
         for (index, position) in positions.enumerate() {
             if index.checked_rem(stride) == Some(0) {
                 starts.push(self.key.len());
@@ -579,7 +579,7 @@ impl Encoder {
         let Some(&first) = starts.first() else { return };
         let end = self.key.len();
         let ends = starts[1..].iter().copied().chain([end]);
-        let mut parts: SmallVec<[Range<usize>; 8]> =
+        let mut parts: SmallVec<Range<usize>, 8> =
             starts.iter().zip(ends).map(|(&start, end)| start..end).collect();
         parts.sort_short_by_key(|part| &self.key[part.clone()]);
         parts.into_iter().for_each(|part| self.key.extend_from_within(part));

@@ -46,11 +46,11 @@ pub fn list_unsorted<'py>(set: &Bound<'py, PyAny>, members: &mut Vec<Bound<'py, 
 }
 
 /// The addresses of some objects, for tests of membership that hash no Python object.
-struct Addresses(SmallVec<[usize; 32]>);
+struct Addresses(SmallVec<usize, 32>);
 
 impl Addresses {
     fn new(objects: &[Bound<PyAny>]) -> Addresses {
-        let mut addresses: SmallVec<_> = objects.iter().map(|object| object.as_ptr() as usize).collect();
+        let mut addresses: SmallVec<_, _> = objects.iter().map(|object| object.as_ptr() as usize).collect();
         addresses.sort_unstable();
         Addresses(addresses)
     }

@@ -89,7 +89,7 @@ impl VectorClocks {
     /// Returns the entry-wise maximum of subtrees, with the node `own` added.
     fn merge(
         &mut self,
-        mut blocks: SmallVec<[BlockId; 16]>,
+        mut blocks: SmallVec<BlockId, 16>,
         shift: u32,
         own: Option<ChainPosition>,
     ) -> BlockId {

@@ -229,7 +229,7 @@ impl Machine<'_> {
     }
 
     /// Pairs each item with its key.
-    fn list_keys(&mut self, items: &[Value], key: Value) -> Step<SmallVec<[(Value, Value); 8]>> {
+    fn list_keys(&mut self, items: &[Value], key: Value) -> Step<SmallVec<(Value, Value), 8>> {
         if matches!(key, Value::UNSET | Value::NONE) {
             return Ok(items.iter().map(|&item| (item, item)).collect());
         }
@@ -339,7 +339,7 @@ impl Machine<'_> {
         };
         let fields = self.replace_fields(record, class, changes)?;
         let names = self.program.atom(class).fields.iter().copied();
-        let keywords: SmallVec<[Keyword; 8]> = names.zip(fields.iter().copied()).collect();
+        let keywords: SmallVec<Keyword, 8> = names.zip(fields.iter().copied()).collect();
         self.heap.recycle(fields);
         self.call(Value::Atom(class), &[], &keywords)
     }
@@ -367,7 +367,7 @@ impl Machine<'_> {
         &mut self,
         value: Value,
         keeps_nodes: bool,
-        copies: &mut SmallVec<[(Value, Value); 8]>,
+        copies: &mut SmallVec<(Value, Value), 8>,
         depth: u32,
     ) -> Step {
         let kind = self.kind(value);

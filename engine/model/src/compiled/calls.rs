@@ -12,10 +12,10 @@ use super::value::{Kind, Value};
 /// Deeper recursion is left to CPython, so that it cannot overflow a thread's stack.
 const MAX_CALL_DEPTH: u32 = 40;
 
-type Arguments = SmallVec<[Value; 8]>;
+type Arguments = SmallVec<Value, 8>;
 /// A name and a value.
 pub type Keyword = (Value, Value);
-type Keywords = SmallVec<[Keyword; 4]>;
+type Keywords = SmallVec<Keyword, 4>;
 
 fn is_plain(argument: &Node) -> bool {
     !matches!(argument.op, Op::Star | Op::Keyword)
@@ -50,7 +50,7 @@ impl<'a> Machine<'a> {
                 Op::Star => {
                     let iterable = self.evaluate(&node.children[0])?;
                     let items = self.list(iterable)?;
-                    arguments.extend_from_slice(&items);
+                    arguments.extend_from_slice_copy(&items);
                     self.heap.recycle(items);
                 }
                 _ => arguments.push(self.evaluate(node)?),

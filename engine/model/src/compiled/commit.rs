@@ -27,7 +27,7 @@ pub struct Write {
     pub before: u32,
 }
 
-pub type Writes = SmallVec<[Write; 6]>;
+pub type Writes = SmallVec<Write, 6>;
 
 /// What a fact says of a path.
 #[derive(Clone, Copy)]
@@ -196,7 +196,7 @@ impl Machine<'_> {
         let is_former =
             |&(&slot, &member): &(&u32, &Value)| self.program.slots[slot as usize].member == member;
         let unchanged = self.list_former(id).iter().zip(self.items(set)).take_while(is_former).count();
-        let mut present = SmallVec::<[u32; 16]>::new();
+        let mut present = SmallVec::<u32, 16>::new();
         for position in unchanged..self.items(set).len() {
             let member = self.freeze(self.items(set)[position], Some(path), 1)?;
             let slot = self.find_slot(id, member)?;
@@ -217,7 +217,7 @@ impl Machine<'_> {
 
     fn store_entries(&mut self, id: u32, dict: Value, path: u64, writes: &mut Writes) -> Step<()> {
         let (program, items) = (self.program, self.copy_items(dict));
-        let mut present = SmallVec::<[u32; 64]>::new();
+        let mut present = SmallVec::<u32, 64>::new();
         for (position, pair) in items.chunks_exact(2).enumerate() {
             if let Some(slot) = self.find_unchanged_entry(id, position, pair) {
                 present.push(slot);

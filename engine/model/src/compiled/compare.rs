@@ -37,7 +37,7 @@ impl Machine<'_> {
 
     /// Applies an operator in CPython.
     pub fn operate(&mut self, op: Op, operands: &[Value]) -> Step {
-        let arguments: SmallVec<[Value; 5]> = [op.text()].iter().chain(operands).copied().collect();
+        let arguments: SmallVec<Value, 5> = [op.text()].iter().chain(operands).copied().collect();
         self.call_known(Known::Operate, &arguments)
     }
 

@@ -20,7 +20,7 @@ use super::value::{Kind, Value};
 const MAX_BATCH_SIZE: usize = 16;
 
 /// Messages, each after the position of its class in a selection.
-type Matches = SmallVec<[(u32, Value); 16]>;
+type Matches = SmallVec<(u32, Value), 16>;
 
 /// The options of a batch handler.
 #[derive(Default)]
@@ -63,7 +63,7 @@ impl Machine<'_> {
     }
 
     /// The network records which containers of a message are one object, but a frozen value does not.
-    fn check_unshared(&mut self, part: Value, containers: &mut SmallVec<[Value; 8]>) -> Step<()> {
+    fn check_unshared(&mut self, part: Value, containers: &mut SmallVec<Value, 8>) -> Step<()> {
         let Some(object) = self.object(part) else { return Ok(()) };
         if object.kind.is_container() {
             if containers.contains(&part) {
@@ -114,13 +114,13 @@ impl Machine<'_> {
     pub fn list_in_flight(&mut self, arguments: &[Value], keywords: &[Keyword]) -> Step {
         let is_class = |&(name, _): &Keyword| arguments.len() == 1 && name == Name::Kind.text();
         // The selection does not depend on the values of the other fields, so one callout serves them all.
-        let mut general = SmallVec::<[Keyword; 6]>::from_slice(keywords);
+        let mut general = SmallVec::<Keyword, 6>::from(keywords);
         for (_, value) in general.iter_mut().filter(|one| one.0 != Name::Dst.text() && !is_class(one)) {
             self.freeze(*value, Some(0), 0)?;
             *value = Value::NONE;
         }
         let selection = self.call_out(self.program.known(Known::Select), arguments, &general)?;
-        let fields: SmallVec<[Keyword; 6]> = keywords.iter().copied().filter(|one| !is_class(one)).collect();
+        let fields: SmallVec<Keyword, 6> = keywords.iter().copied().filter(|one| !is_class(one)).collect();
         let mut matches = self.scan_cells(selection, &fields)?;
         for taken in &self.run.taken {
             if let Some(position) = matches.iter().position(|(_, message)| message == taken) {

@@ -205,7 +205,7 @@ pub struct Entry {
     /// The slots that decide whether the method is called, and with which message.
     pub slots: Vec<u32>,
     /// By the numbers in those slots; `None` if the step is disabled.
-    pub starts: LoggedMap<SmallVec<[u32; 4]>, Option<Start>>,
+    pub starts: LoggedMap<SmallVec<u32, 4>, Option<Start>>,
 }
 
 replicate!(Entry { starts; whole method, returns, slots });
@@ -376,7 +376,7 @@ impl Program {
     /// Adds a value that may be a worker's draft.
     pub fn adopt(&mut self, drafts: &Store, value: Value) -> Value {
         let Value::Draft(id) = value else { return value };
-        let mut items: SmallVec<[Value; 16]> =
+        let mut items: SmallVec<Value, 16> =
             drafts.items(id).iter().map(|&item| self.adopt(drafts, item)).collect();
         self.intern(drafts.kind(id), &mut items)
     }

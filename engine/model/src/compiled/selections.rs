@@ -55,7 +55,7 @@ impl Selections {
     /// Returns `None` if the clause uses a local whose object may differ from run to run.
     fn find(&mut self, clause: &Node, cell: u32, frame: &[Value]) -> Option<u32> {
         let address = std::ptr::from_ref(clause) as usize;
-        let mut key = SmallVec::<[u64; 8]>::from_slice(&[address as u64, u64::from(cell)]);
+        let mut key = SmallVec::<u64, 8>::from([address as u64, u64::from(cell)]);
         for &position in
             self.free_locals.entry(address).or_insert_with(|| list_free_locals(clause)).as_ref()?
         {

@@ -82,7 +82,7 @@ impl Loaded {
 
     fn version(&mut self, program: &Program, id: u32, versions: &mut Versions) -> u32 {
         let (cell, loaded) = (&program.cells[id as usize], &self.cells[id as usize]);
-        let mut contents: SmallVec<[u32; 32]> = match (cell.form, loaded.version) {
+        let mut contents: SmallVec<u32, 32> = match (cell.form, loaded.version) {
             (Form::Value | Form::Sequence, _) if cell.part_slots.is_empty() => {
                 return self.numbers[cell.slot as usize];
             }
@@ -101,7 +101,7 @@ impl Loaded {
         if let Some((_, version)) = selection.version.filter(|&(loads, _)| loads == self.loads) {
             return version;
         }
-        let mut contents = SmallVec::<[u32; 64]>::new();
+        let mut contents = SmallVec::<u32, 64>::new();
         for &slot in &self.cells[cell as usize].present {
             let number = self.numbers[slot as usize];
             if !selection.is_inert(slot, number) {
@@ -378,7 +378,7 @@ impl Machine<'_> {
         match cell.form {
             Form::Set => items.extend(listed.iter().map(|&slot| program.slots[slot as usize].member)),
             Form::Dict => {
-                let mut entries = SmallVec::<[(Value, Value, Value); 16]>::new();
+                let mut entries = SmallVec::<(Value, Value, Value), 16>::new();
                 for position in 0..listed.len() {
                     let slot = self.states.current.cells[id as usize].listed[position];
                     let entry = self.slot_value(slot)?;

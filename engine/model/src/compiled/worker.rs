@@ -135,7 +135,7 @@ impl Worker {
         let mut is_final = machine.run.facts.is_empty();
         for (picks, ending) in branches.iter() {
             match find_leaf(program, rules, ending, &mut self.outcome).filter(|_| is_final) {
-                Some(leaf) => results.push(call.result(Picks::from_slice(picks), leaf)),
+                Some(leaf) => results.push(call.result(picks.clone(), leaf)),
                 None => is_final = false,
             }
         }
@@ -153,7 +153,7 @@ impl Worker {
     #[inline]
     fn cache(&mut self, program: &Program, tree: u32, results: &[DirectResult]) {
         if self.memo.wants(tree) {
-            let (states, mut path) = (&mut self.memory.states, SmallVec::<[(Read, u32); 16]>::new());
+            let (states, mut path) = (&mut self.memory.states, SmallVec::<(Read, u32), 16>::new());
             for position in 0..states.reads.len() {
                 path.push((states.reads[position], states.version(program, states.reads[position])));
             }
@@ -374,10 +374,10 @@ impl Machine<'_> {
         if !self.run.orders.arities.is_empty() {
             self.sort_sent()?;
         }
-        let mut messages = SmallVec::<[Value; 8]>::from_slice(&self.run.taken);
+        let mut messages = SmallVec::<Value, 8>::from(&self.run.taken[..]);
         messages.push(Value::NONE);
-        messages.extend_from_slice(&self.run.sent);
-        messages.extend_from_slice(&self.run.events);
+        messages.extend_from_slice_copy(&self.run.sent);
+        messages.extend_from_slice_copy(&self.run.events);
         Ok(self.find_or_draft(Kind::Tuple, &mut messages))
     }
 

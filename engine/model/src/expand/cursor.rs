@@ -186,9 +186,9 @@ impl Cursor {
         match self.walk(rules, node, reads) {
             WalkEnd::Leaf(Leaf::Disabled) => {}
             WalkEnd::Leaf(leaf) => {
-                self.results.push(DirectResult { tree, step: None, picks: Picks::from_slice(picks), leaf })
+                self.results.push(DirectResult { tree, step: None, picks: picks.clone(), leaf })
             }
-            WalkEnd::Gap(gap) => self.gaps.push((gap, Picks::from_slice(picks))),
+            WalkEnd::Gap(gap) => self.gaps.push((gap, picks.clone())),
             WalkEnd::Choice(choice) => {
                 let Node::Choose { children } = rules.forest.node(choice) else {
                     unreachable!("a walk stops with Choice at choices only")
@@ -231,7 +231,7 @@ impl Cursor {
 
     /// Returns the positions of a group's members, from 1 and in any order. A group of messages may have far
     /// more slots than the state has entries, so the shorter list is searched.
-    fn list_members(&self, rules: &RuleSet, group: u32) -> SmallVec<[u32; 16]> {
+    fn list_members(&self, rules: &RuleSet, group: u32) -> SmallVec<u32, 16> {
         let slots = &rules.groups[group as usize].slots;
         if slots.len() <= 4 * self.entries.len() {
             let members = (1..).zip(slots).filter(|&(_, &slot)| self.values[slot as usize] != 0);

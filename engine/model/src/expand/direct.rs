@@ -95,7 +95,7 @@ impl Expander {
             }
             results => {
                 let branches = results.iter().map(|result| Branch {
-                    picks: Picks::from_slice(&result.picks),
+                    picks: result.picks.clone(),
                     leaf: result.leaf,
                     step_id: UNKNOWN_STEP,
                 });

@@ -59,7 +59,7 @@ impl MemberCache {
         (choice, group): (NodeId, u32),
         words: &[u64],
         neutral: Leaf,
-    ) -> SmallVec<[MemberWalk; 8]> {
+    ) -> SmallVec<MemberWalk, 8> {
         let CachedChoice { changes_seen, walks } = self.choices.entry(choice).or_default();
         let walk = |position: u32| walk_member(snapshot, (choice, group), position, words);
         let missed = changes_seen.replace(self.changes.len()).map(|seen| &self.changes[seen..]);
@@ -77,7 +77,7 @@ impl MemberCache {
             walks.push(walk(0));
             snapshot.layout.for_each_member(group, words, |position| walks.push(walk(position)));
         }
-        let mut active = SmallVec::<[MemberWalk; 8]>::new();
+        let mut active = SmallVec::<MemberWalk, 8>::new();
         walks.retain(|last| {
             let is_neutral = last.end.0 == WalkEnd::Leaf(neutral);
             if !is_neutral {

@@ -484,7 +484,7 @@ impl Expander {
         match end {
             WalkEnd::Leaf(Leaf::Disabled) => {}
             WalkEnd::Leaf(leaf) => branches.push(Branch {
-                picks: Picks::from_slice(picks),
+                picks: picks.clone(),
                 leaf,
                 step_id: rules.independence.step_at(node),
             }),

@@ -26,7 +26,7 @@ use super::Leaf;
 pub const SAMPLING_INTERVAL: u64 = 64;
 
 /// The alternative that a run takes at each nondeterministic choice.
-pub type Picks = SmallVec<[u32; 4]>;
+pub type Picks = SmallVec<u32, 4>;
 
 /// A state, as varints: for each slot that does not hold 0, its distance from the previous one and its value.
 /// So `[0, 5, 0, 2]` is 1, 5, 2, 2, and slots that are added later do not change it.
@@ -72,7 +72,7 @@ impl StateKey {
     }
 
     /// Returns the (slot, value) writes that turn `before` into this state.
-    pub fn changes_from(&self, before: &StateKey) -> SmallVec<[(u32, u32); 32]> {
+    pub fn changes_from(&self, before: &StateKey) -> SmallVec<(u32, u32), 32> {
         let (mut old, mut changes) = (before.entries().peekable(), SmallVec::new());
         for (slot, value) in self.entries() {
             while let Some((cleared, _)) = old.next_if(|&(old_slot, _)| old_slot < slot) {

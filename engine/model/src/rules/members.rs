@@ -21,7 +21,7 @@ pub const NO_MEMBER: u32 = 1 << 31;
 pub const FIRST_MEMBER_LABEL: i64 = -(1 << 32);
 
 /// Positions in a group.
-pub type Positions = SmallVec<[u32; 32]>;
+pub type Positions = SmallVec<u32, 32>;
 
 pub fn encode_member_label(group: u32) -> i64 {
     FIRST_MEMBER_LABEL - i64::from(group)

@@ -101,7 +101,7 @@ impl Memo {
             Reply::Only(leaf) => results.push(result((Picks::new(), leaf))),
             Reply::Range(start, end) => {
                 let stored = self.results[start as usize..end as usize].iter();
-                results.extend(stored.map(|(picks, leaf)| result((Picks::from_slice(picks), *leaf))))
+                results.extend(stored.map(|(picks, leaf)| result((picks.clone(), *leaf))))
             }
         }
     }

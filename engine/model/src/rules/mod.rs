@@ -67,7 +67,7 @@ pub struct Slot {
     pub boolean: bool,
     /// The trees in which some observation depends on this slot, in ascending order.
     pub observers: Vec<u32>,
-    pub memberships: SmallVec<[Membership; 2]>,
+    pub memberships: SmallVec<Membership, 2>,
 }
 
 replicate!(Slot { size, boolean; whole memberships, observers });
@@ -76,7 +76,7 @@ replicate!(Slot { size, boolean; whole memberships, observers });
 #[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outcome {
     /// (slot, value) pairs.
-    pub writes: SmallVec<[(u32, u32); 2]>,
+    pub writes: SmallVec<(u32, u32), 2>,
     /// Indices in `RuleSet::blind_updates`.
     pub blind_updates: Vec<u32>,
 }

@@ -24,7 +24,7 @@ pub struct TreeIndex {
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct GuardedTrees(SmallVec<[u32; 4]>);
+struct GuardedTrees(SmallVec<u32, 4>);
 
 replicate!(whole GuardedTrees);
 replicate!(TreeIndex { guarded, len; whole unguarded, predicates, step_properties });

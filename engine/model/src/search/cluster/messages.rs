@@ -30,11 +30,11 @@ use crate::store::PackedStates;
 pub type Message = Vec<u8>;
 
 pub fn encode(value: &impl Serialize) -> Message {
-    postcard::to_stdvec(value).expect("messages contain only numbers and lists")
+    postcard::to_vec(value).expect("messages contain only numbers and lists")
 }
 
 pub fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, SearchError> {
-    postcard::from_bytes(message).map_err(|error| SearchError::Failure(Box::new(error)))
+    postcard::from_bytes_exact(message).map_err(|error| SearchError::Failure(Box::new(error)))
 }
 
 /// The rules and options that a worker needs. `L` is a `Layout`, or a reference to one while it is encoded.

@@ -252,7 +252,7 @@ impl Corpus {
         let family = &self.families[random.pick(&DRAWN_FAMILIES) as usize];
         // Most bugs need few of the terms and requests that a model allows, so most draws prefer cheap paths.
         let cost_exponent = random.below(4) as u32;
-        let mut drawn = SmallVec::<[_; DRAWN_PROJECTIONS * DRAWN_FEATURES]>::new();
+        let mut drawn = SmallVec::<_, { DRAWN_PROJECTIONS * DRAWN_FEATURES }>::new();
         for _ in 0..DRAWN_PROJECTIONS {
             let projection = family.get(random.below(family.len()))?.index();
             let features = &self.features[projection];

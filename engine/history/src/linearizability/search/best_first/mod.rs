@@ -253,11 +253,11 @@ impl<'t> BestFirst<'t> {
     fn apply(&mut self, id: u32, next: Move, cost: f32, oracle: &mut StepOracle) -> Result<(), SearchStop> {
         let item = self.schedule[next.item];
         let before = self.tree.nodes[id as usize].position.state;
-        let states: SmallVec<[u32; 2]> = if next.is_skip {
-            SmallVec::from_slice(&[before])
+        let states: SmallVec<u32, 2> = if next.is_skip {
+            SmallVec::from([before])
         } else {
             let entry = oracle.look_up(before, item.class)?;
-            SmallVec::from_slice(oracle.cache.states(&entry))
+            SmallVec::from(oracle.cache.states(&entry))
         };
         for state in states {
             if item.is_pending() && state == before {
@@ -297,10 +297,10 @@ impl<'t> BestFirst<'t> {
     /// Completes the newest node. Its read-only operations take effect if they are enabled, and the
     /// operations that are invoked before its front completes become open.
     fn linearize_reads(&mut self, node: &mut Node, oracle: &mut StepOracle) -> Result<(), SearchStop> {
-        let before: SmallVec<[u32; 64]> = SmallVec::from_slice(self.tree.open(node));
+        let before: SmallVec<u32, 64> = SmallVec::from(self.tree.open(node));
         let mut candidates = before.iter().copied();
-        let mut open = SmallVec::<[u32; 64]>::new();
-        let mut reads = SmallVec::<[u32; 16]>::new();
+        let mut open = SmallVec::<u32, 64>::new();
+        let mut reads = SmallVec::<u32, 16>::new();
         while let Some(id) = candidates.next().or_else(|| node.position.invoke_next(&open, &self.schedule)) {
             oracle.tick(1)?;
             let item = &self.schedule[id];
@@ -321,7 +321,7 @@ impl<'t> BestFirst<'t> {
     /// Makes the branch that ends with this node the end of the path, and begins the next extension.
     fn extend_path(&mut self, last: &Node) {
         let parent = |node: &&Node| (node.parent != NONE).then(|| &self.tree.nodes[node.parent as usize]);
-        let branch: SmallVec<[&Node; 8]> = std::iter::successors(Some(last), parent).collect();
+        let branch: SmallVec<&Node, 8> = std::iter::successors(Some(last), parent).collect();
         self.path.truncate(last.base);
         for node in branch.into_iter().rev() {
             if node.item != NONE {

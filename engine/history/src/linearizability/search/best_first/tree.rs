@@ -181,7 +181,7 @@ impl Tree {
         let shared = path.count_pending(first.base.min(second.base));
         let list_classes = |node: &Node| {
             let on_path = path.pending[shared..path.count_pending(node.base)].iter().copied();
-            let mut classes: SmallVec<[u32; 16]> =
+            let mut classes: SmallVec<u32, 16> =
                 on_path.chain(self.iter_pending(node)).map(|item| schedule[item].class).collect();
             classes.sort_unstable();
             classes

@@ -1,7 +1,6 @@
 //! The kinds of move. A move changes the order near an *anchor*, in the hope of removing one misfit.
 
 use dscheck_util::random::Random;
-use smallvec::smallvec;
 
 use super::super::oracle::{SearchStop, StepOracle};
 use super::blame::{find_difference, find_origin};
@@ -262,7 +261,10 @@ impl<'a, 't> Proposer<'a, 't, '_> {
         Ok(match placer.random.below(5) {
             0 | 1 => placer.put_beside(operation, index, side),
             2 | 3 => placer.put_beside(anchor, other, opposite),
-            _ => Some(smallvec![placer.move_towards(anchor, other), placer.move_towards(operation, index)]),
+            _ => Some(Changes::from([
+                placer.move_towards(anchor, other),
+                placer.move_towards(operation, index),
+            ])),
         })
     }
 
@@ -306,7 +308,7 @@ impl<'a, 't> Proposer<'a, 't, '_> {
         let (width, last_index) = (self.scope.width, self.order.last_index());
         let last = last_index.min(place.index() + self.random.skewed(width) / 2);
         let index = self.find_optional(last)?;
-        let mut changes: Changes = smallvec![self.leave_out(index)];
+        let mut changes = Changes::from([self.leave_out(index)]);
         let substitute = if !self.order.item(self.misfit).is_read && self.random.one_in(2) {
             self.order.locate(self.misfit)
         } else {
@@ -337,7 +339,7 @@ impl<'a, 't> Proposer<'a, 't, '_> {
             let gap = gap.min(self.order.last_index());
             self.placer().move_towards(operation, gap)
         };
-        Some(smallvec![change])
+        Some(Changes::from([change]))
     }
 
     /// Returns the distance that the misfit has in a state.
@@ -383,7 +385,7 @@ impl<'a, 't> Proposer<'a, 't, '_> {
             } else {
                 gap.saturating_sub(self.random.skewed(self.scope.reach))
             };
-            return Ok(Some(smallvec![self.placer().move_towards(operation, earlier.min(gap))]));
+            return Ok(Some(Changes::from([self.placer().move_towards(operation, earlier.min(gap))])));
         }
         Ok(None)
     }
@@ -407,7 +409,7 @@ impl<'a, 't> Proposer<'a, 't, '_> {
                 > self.measure(self.order.steps[index - 1].state)?
             {
                 if self.may_be_left_out(index) && self.random.one_in(2) {
-                    return Ok(Some(smallvec![self.leave_out(index)]));
+                    return Ok(Some(Changes::from([self.leave_out(index)])));
                 }
                 return Ok(self.placer().move_past_read(index, read, seen, width));
             }
@@ -428,7 +430,7 @@ impl<'a, 't> Proposer<'a, 't, '_> {
             let outcome = self.order.evaluator.run_update(operation, state, item.choice, self.oracle)?;
             self.oracle.tick(2)?;
             if outcome.distance == 0.0 && outcome.state != state {
-                return Ok(Some(smallvec![self.placer().move_towards(operation, index)]));
+                return Ok(Some(Changes::from([self.placer().move_towards(operation, index)])));
             }
         }
         Ok(None)

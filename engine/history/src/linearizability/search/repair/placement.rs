@@ -1,12 +1,12 @@
 //! Chooses the points that give updates a wanted place in the order.
 
 use dscheck_util::random::Random;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::order::{Change, Order, Point, locate_event};
 use super::random::Distributions;
 
-pub type Changes = SmallVec<[Change; 4]>;
+pub type Changes = SmallVec<Change, 4>;
 
 /// An update that would push more steps along is not moved.
 const MAX_PUSHED: usize = 100;
@@ -55,7 +55,7 @@ impl Placer<'_, '_> {
         let gap = if side == Side::Before { index.checked_sub(1)? } else { index };
         let nearest = self.move_towards(operation, gap);
         if (nearest.point < self.order.steps[index].point) == (side == Side::Before) {
-            return Some(smallvec![nearest]);
+            return Some(Changes::from([nearest]));
         }
         let period = self.order.item(operation).get_period(self.now);
         let reached = self.order.find_step(nearest.point);
@@ -72,7 +72,7 @@ impl Placer<'_, '_> {
             Side::Before => low + rank as Point * spacing,
             Side::After => high - rank as Point * spacing,
         };
-        let mut changes: Changes = smallvec![self.order.make_change(operation, locate(1))];
+        let mut changes = Changes::from([self.order.make_change(operation, locate(1))]);
         let keeps_order = self.random.below(5) < 3;
         for step in pushed.filter(|&step| step == index || keeps_order) {
             let (other, point) = (self.order.steps[step].operation, locate(step.abs_diff(index) + 2));
@@ -90,7 +90,7 @@ impl Placer<'_, '_> {
         let operation = self.order.steps[index].operation;
         let offset = if self.random.one_in(2) { 0 } else { self.random.skewed(width) };
         if index > seen {
-            return Some(smallvec![self.move_towards(operation, seen.saturating_sub(offset))]);
+            return Some(Changes::from([self.move_towards(operation, seen.saturating_sub(offset))]));
         }
         let read_start = self.order.item(read).start;
         let first_seen = self.order.find_step(read_start);
@@ -103,6 +103,6 @@ impl Placer<'_, '_> {
             }
             change.point = self.random.between(read_start + 1, end.min(self.get_gap(first_seen).1));
         }
-        Some(smallvec![change])
+        Some(Changes::from([change]))
     }
 }
