@@ -12,22 +12,21 @@ pub struct BitRows {
 }
 
 fn to_words(bytes: &[u8]) -> Vec<u64> {
-    let to_word = |chunk: &[u8]| u64::from_le_bytes(chunk.try_into().expect("a chunk has eight bytes"));
-    bytes.chunks_exact(8).map(to_word).collect()
+    bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect()
 }
 
 #[pymethods]
 impl BitRows {
     #[new]
     fn new(width: usize) -> PyResult<Self> {
-        if width == 0 || width % 8 != 0 {
+        if width == 0 || !width.is_multiple_of(8) {
             return Err(PyValueError::new_err("the width of a row must be a positive multiple of 8"));
         }
         Ok(Self { rows: Rows::new(width / 8), width })
     }
 
     fn extend(&mut self, rows: &[u8]) -> PyResult<()> {
-        if rows.len() % self.width != 0 {
+        if !rows.len().is_multiple_of(self.width) {
             return Err(PyValueError::new_err("the rows have another width"));
         }
         rows.chunks_exact(self.width).for_each(|row| self.rows.push(&to_words(row)));

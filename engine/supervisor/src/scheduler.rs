@@ -200,10 +200,8 @@ impl Supervisor {
         let mut may_spin = thread.spin_count > 0 && signal == 0;
         let mut is_timed = false;
         loop {
-            if may_spin {
-                if let Some(stop) = self.stall_if_spinning(id, is_timed)? {
-                    return Ok(stop);
-                }
+            if may_spin && let Some(stop) = self.stall_if_spinning(id, is_timed)? {
+                return Ok(stop);
             }
             id.resume(std::mem::take(&mut signal));
             match self.wait_for_stop(id)? {

@@ -26,11 +26,11 @@ impl FxHasher {
 impl Hasher for FxHasher {
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        let mut words = bytes.chunks_exact(8);
-        for word in &mut words {
-            self.add(u64::from_ne_bytes(word.try_into().expect("a chunk has eight bytes")));
+        let (words, rest) = bytes.as_chunks();
+        for &word in words {
+            self.add(u64::from_ne_bytes(word));
         }
-        for &byte in words.remainder() {
+        for &byte in rest {
             self.add(u64::from(byte));
         }
     }

@@ -51,7 +51,7 @@ impl Rows {
     }
 
     pub fn push(&mut self, row: &[u64]) {
-        if self.count % 64 == 0 {
+        if self.count.is_multiple_of(64) {
             self.columns.iter_mut().for_each(|column| column.push(0));
         }
         for atom in list_bits(row) {

@@ -147,11 +147,11 @@ impl<T, I: SliceIndex<[T]>> Index<I> for LoggedVec<T> {
 impl<T> IndexMut<usize> for LoggedVec<T> {
     #[inline]
     fn index_mut(&mut self, position: usize) -> &mut T {
-        if let Some(ChangedPositions { are_changed, changed }) = self.log.get_mut().as_deref_mut() {
-            if let Some(is_changed @ false) = are_changed.get_mut(position) {
-                *is_changed = true;
-                changed.push(position);
-            }
+        if let Some(ChangedPositions { are_changed, changed }) = self.log.get_mut().as_deref_mut()
+            && let Some(is_changed @ false) = are_changed.get_mut(position)
+        {
+            *is_changed = true;
+            changed.push(position);
         }
         &mut self.items[position]
     }

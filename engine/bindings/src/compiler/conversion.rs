@@ -212,7 +212,7 @@ impl Converter {
             Kind::FrozenSet => PyFrozenSet::new(py, items)?.into_any(),
             Kind::Dict => {
                 let dict = PyDict::new(py);
-                items.chunks_exact(2).try_for_each(|pair| dict.set_item(&pair[0], &pair[1]))?;
+                items.as_chunks::<2>().0.iter().try_for_each(|pair| dict.set_item(&pair[0], &pair[1]))?;
                 dict.into_any()
             }
             _ => {

@@ -189,12 +189,12 @@ impl Compiler {
         // A reply from `ahead` needs no new slots. But inline runs, and so the choices of random walks,
         // depend on which ones the program has, and that must not depend on the number of threads.
         open(&mut self.link)?.add_slots(py)?;
-        if let Some((_, method)) = self.method(call.tree).filter(|(_, method)| method.mostly_falls_back()) {
-            if method.skipped + 1 < RETRY {
-                method.skipped += 1;
-                self.novelty.is_new = true;
-                return Ok(Answer::NotCompiled);
-            }
+        if let Some((_, method)) = self.method(call.tree).filter(|(_, method)| method.mostly_falls_back())
+            && method.skipped + 1 < RETRY
+        {
+            method.skipped += 1;
+            self.novelty.is_new = true;
+            return Ok(Answer::NotCompiled);
         }
         let first = results.len();
         let (reply, worker) = match ahead {

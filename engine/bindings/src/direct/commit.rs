@@ -150,7 +150,7 @@ impl<'py> Commit<'_, 'py> {
         children: &[Bound<'py, PyAny>],
         is_read: bool,
     ) -> PyResult<()> {
-        let pairs = children.chunks_exact(2);
+        let pairs = children.as_chunks::<2>().0.iter();
         let has_same_keys = pairs.len() == cell.entries.len()
             && pairs
                 .clone()

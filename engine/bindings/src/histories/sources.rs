@@ -189,8 +189,8 @@ impl Cells {
 
     fn take(&self, indices: &[u8]) -> PyResult<Self> {
         let mut cells = sources::Cells::default();
-        for bytes in indices.chunks_exact(4) {
-            let index = u32::from_ne_bytes(bytes.try_into()?) as usize;
+        for &bytes in indices.as_chunks().0 {
+            let index = u32::from_ne_bytes(bytes) as usize;
             if index >= self.0.len() {
                 return Err(PyIndexError::new_err(index));
             }

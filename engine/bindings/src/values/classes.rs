@@ -328,9 +328,14 @@ impl Class {
                             || sorted_set::iterate_unsorted(object)?
                                 .all(|member| Some(member.as_ptr()) == expected.next()))
                 }
-                Kind::Dict => has_entries(pointer, children.chunks_exact(2).map(|pair| (&pair[0], &pair[1]))),
+                Kind::Dict => {
+                    has_entries(pointer, children.as_chunks::<2>().0.iter().map(|pair| (&pair[0], &pair[1])))
+                }
                 Kind::Record if self.fields.is_empty() => self.attributes(object)?.is_some_and(|dict| {
-                    has_entries(dict.as_ptr(), children.chunks_exact(2).map(|pair| (&pair[0], &pair[1])))
+                    has_entries(
+                        dict.as_ptr(),
+                        children.as_chunks::<2>().0.iter().map(|pair| (&pair[0], &pair[1])),
+                    )
                 }),
                 Kind::Record if children.len() == self.fields.len() => {
                     let names = self.fields.iter().map(|(name, _)| name.as_any());
@@ -444,7 +449,11 @@ impl Class {
             }
         }
         let target = attributes.as_ref().map_or(object, Bound::as_any);
-        children[first_key..].chunks_exact(2).try_for_each(|pair| target.set_item(&pair[0], &pair[1]))
+        children[first_key..]
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .try_for_each(|pair| target.set_item(&pair[0], &pair[1]))
     }
 
     /// Replaces the children of a container.
@@ -494,7 +503,7 @@ fn replace_values<'py>(dict: &Bound<'py, PyDict>, children: &[Bound<'py, PyAny>]
     if 2 * dict.len() != children.len() {
         return Ok(false);
     }
-    for ((key, value), wanted) in dict.iter().zip(children.chunks_exact(2)) {
+    for ((key, value), wanted) in dict.iter().zip(children.as_chunks::<2>().0) {
         if !key.is(&wanted[0]) {
             return Ok(false);
         }

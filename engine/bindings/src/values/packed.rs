@@ -127,12 +127,12 @@ impl<'py> Builder<'_, 'py> {
             class.build(self.py, &self.stack[first..])?
         };
         self.stack.truncate(first);
-        if let Some((Recorder { merge: Some(merge), sharing, .. }, site)) = recorded {
-            if self.enclosing.is_empty() {
-                object = merge.call1((object, class.is_mutable() && sharing.may_be_shared(site)))?;
-                if let Some(last) = self.containers.last_mut().filter(|_| class.is_mutable()) {
-                    *last = object.clone();
-                }
+        if let Some((Recorder { merge: Some(merge), sharing, .. }, site)) = recorded
+            && self.enclosing.is_empty()
+        {
+            object = merge.call1((object, class.is_mutable() && sharing.may_be_shared(site)))?;
+            if let Some(last) = self.containers.last_mut().filter(|_| class.is_mutable()) {
+                *last = object.clone();
             }
         }
         Ok(object)

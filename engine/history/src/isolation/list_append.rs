@@ -127,12 +127,11 @@ fn select_members(
     let mut visited: FastSet<(u32, i64)> = FastSet::default();
     for (key, list) in lists.maximal_lists() {
         for &element in list.items(history) {
-            if visited.insert((key, element)) {
-                if let Some(owner) =
+            if visited.insert((key, element))
+                && let Some(owner) =
                     owners.get(&(key, element)).filter(|owner| !owner.aborted && !owner.is_ambiguous)
-                {
-                    is_member[owner.transaction as usize] = true;
-                }
+            {
+                is_member[owner.transaction as usize] = true;
             }
         }
     }

@@ -56,10 +56,10 @@ pub fn minimize_core(
     readers.sort_unstable();
     readers.dedup();
     // Stage 1. A single reader often suffices, so try that first.
-    if let Ok(Some(reader)) = find_unsatisfiable_reader(facts, base, must_see_base, budget) {
-        if matches!(are_violating(&[reader]), Ok(true)) {
-            readers = vec![reader];
-        }
+    if let Ok(Some(reader)) = find_unsatisfiable_reader(facts, base, must_see_base, budget)
+        && matches!(are_violating(&[reader]), Ok(true))
+    {
+        readers = vec![reader];
     }
     let mut is_minimal = minimize_by_chunks(&mut readers, are_violating).is_ok();
     let mut facts = restrict_reads(facts, &readers);

@@ -133,10 +133,10 @@ pub fn find_session_stale_read(
         for &txn in session {
             for read in reads_by_txn.get(&txn).copied().unwrap_or_default() {
                 budget.tick(1)?;
-                if let Some(&(rank, newer)) = newest.get(&read.key) {
-                    if rank > ranks.rank(read.key, read.writer) {
-                        return Ok(Some([step(txn, newer, RW, read.key), step(newer, txn, SESSION, NO_KEY)]));
-                    }
+                if let Some(&(rank, newer)) = newest.get(&read.key)
+                    && rank > ranks.rank(read.key, read.writer)
+                {
+                    return Ok(Some([step(txn, newer, RW, read.key), step(newer, txn, SESSION, NO_KEY)]));
                 }
             }
             for &(key, rank) in &ranks.writes[txn as usize] {
@@ -198,11 +198,11 @@ pub fn find_lost_update(
         .collect();
     for read in &facts.reads {
         budget.tick(1)?;
-        if let Some(&other) = previous_writers.get(&(read.key, read.reader)) {
-            if ranks.rank(read.key, other) > ranks.rank(read.key, read.writer) {
-                let steps = [step(read.reader, other, RW, read.key), step(other, read.reader, WW, read.key)];
-                return Ok(Some(steps));
-            }
+        if let Some(&other) = previous_writers.get(&(read.key, read.reader))
+            && ranks.rank(read.key, other) > ranks.rank(read.key, read.writer)
+        {
+            let steps = [step(read.reader, other, RW, read.key), step(other, read.reader, WW, read.key)];
+            return Ok(Some(steps));
         }
     }
     Ok(None)

@@ -396,10 +396,10 @@ impl Replay<'_> {
         let mut last: FastMap<i64, u32> = FastMap::default();
         for &row in rows {
             let process = self.columns.process[row as usize];
-            if let Some(&before) = last.get(&process) {
-                if self.columns.commit[before as usize] > self.read_timestamp(row) {
-                    self.add_anomaly(TimestampAnomalyKind::Session, row, None, Some(before));
-                }
+            if let Some(&before) = last.get(&process)
+                && self.columns.commit[before as usize] > self.read_timestamp(row)
+            {
+                self.add_anomaly(TimestampAnomalyKind::Session, row, None, Some(before));
             }
             // An indeterminate transaction does not precede the later ones of its session.
             if self.columns.outcome[row as usize] == OK {

@@ -63,7 +63,7 @@ pub fn set<S: Syntax>(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i6
 /// the map's offset in the text, for errors.
 pub fn map(text: &mut Text, pool: &mut Pool, base: usize, begin: usize) -> Result<i64, ReadError> {
     let mut pairs: Vec<(i64, i64)> =
-        text.stack[base..].chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+        text.stack[base..].as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1])).collect();
     text.stack.truncate(base);
     pool.map(&mut pairs).ok_or_else(|| ReadError::at(begin, "duplicate key in a map"))
 }

@@ -372,7 +372,7 @@ fn bytes(text: &mut Text, pool: &mut Pool) -> Result<i64, ReadError> {
     let digits = Json::word(text)?.unwrap_or("?").as_bytes();
     let digit = |byte: u8| char::from(byte).to_digit(16).map(|digit| digit as u8);
     let decoded: Option<Vec<u8>> =
-        digits.chunks_exact(2).map(|pair| Some(digit(pair[0])? << 4 | digit(pair[1])?)).collect();
+        digits.as_chunks::<2>().0.iter().map(|pair| Some(digit(pair[0])? << 4 | digit(pair[1])?)).collect();
     match decoded {
         Some(decoded) if digits.len() % 2 == 0 => Ok(pool.bytes(&decoded)),
         _ => Err(text.error("$bytes are pairs of hexadecimal digits")),

@@ -87,10 +87,8 @@ pub fn mix(hash: u64, word: u64) -> u64 {
 
 /// Hashes an atom.
 pub fn hash_bytes(kind: u8, bytes: &[u8]) -> u32 {
-    let words = bytes.chunks_exact(8);
-    let rest = words.remainder();
-    let word = |bytes: &[u8]| bytes.try_into().map_or(0, u64::from_le_bytes);
-    let hash = words.fold(u64::from(kind), |hash, bytes| mix(hash, word(bytes)));
+    let (words, rest) = bytes.as_chunks();
+    let hash = words.iter().fold(u64::from(kind), |hash, &word| mix(hash, u64::from_le_bytes(word)));
     let mut last = [0; 8];
     last[..rest.len()].copy_from_slice(rest);
     folded(mix(mix(hash, u64::from_le_bytes(last)), bytes.len() as u64))

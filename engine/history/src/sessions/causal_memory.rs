@@ -212,10 +212,10 @@ impl<'a> SessionView<'a> {
             while let Some(node) = self.worklist.pop() {
                 budget.tick(1)?;
                 self.propagate(node, extra);
-                if self.accesses.is_write[node as usize] {
-                    if let Some(violation) = self.derive_edge(node) {
-                        return Ok(Some(violation));
-                    }
+                if self.accesses.is_write[node as usize]
+                    && let Some(violation) = self.derive_edge(node)
+                {
+                    return Ok(Some(violation));
                 }
             }
         }

@@ -145,7 +145,7 @@ fn find_undecided_units(accesses: &Accesses, orders: &KnownOrders, units: &Units
 fn accesses_of_cycle(units: &Units, cycle: Vec<u32>) -> Vec<u32> {
     let access_of = |node: u32| {
         let unit = (node / 2) as usize;
-        if node % 2 == 0 { units.writer[unit] } else { units.reader[unit] }
+        if node.is_multiple_of(2) { units.writer[unit] } else { units.reader[unit] }
     };
     cycle.into_iter().filter(|&node| node < 2 * units.count as u32).map(access_of).collect()
 }

@@ -129,7 +129,7 @@ impl OrderSearch<'_> {
 
     /// Returns whether a node is the commit of a unit that writes.
     fn is_commit(&self, node: usize) -> bool {
-        node < 2 * self.units.count && node % 2 == 0 && !self.writes[node / 2].is_empty()
+        node < 2 * self.units.count && node.is_multiple_of(2) && !self.writes[node / 2].is_empty()
     }
 
     /// Places the nodes that write nothing, for as long as one has no unplaced predecessor and only current

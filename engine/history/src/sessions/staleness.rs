@@ -87,13 +87,13 @@ impl<'a> VersionIndex<'a> {
                 let mut index = self.finishes.partition_point(|&other| other < finish) + 1;
                 while index < tree.len() {
                     tree[index] += 1;
-                    index += index & index.wrapping_neg();
+                    index += index.isolate_lowest_one();
                 }
             }
             let mut index = self.finishes.partition_point(|&other| other < before);
             while index > 0 {
                 counts[query as usize] += tree[index];
-                index -= index & index.wrapping_neg();
+                index -= index.isolate_lowest_one();
             }
         }
         counts

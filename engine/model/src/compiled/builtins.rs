@@ -177,12 +177,11 @@ impl Machine<'_> {
 
     /// Returns `None` if the owner is a record without this attribute.
     fn get_optional_attribute(&mut self, owner: Value, name: u32) -> Step<Option<Value>> {
-        if let Some(class) = self.kind(owner).class() {
-            if self.call_known(Known::LacksAttribute, &[Value::Atom(class), Value::Text(name)])?
+        if let Some(class) = self.kind(owner).class()
+            && self.call_known(Known::LacksAttribute, &[Value::Atom(class), Value::Text(name)])?
                 == Value::TRUE
-            {
-                return Ok(None);
-            }
+        {
+            return Ok(None);
         }
         self.get_attribute(owner, name).map(Some)
     }

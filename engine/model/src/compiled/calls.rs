@@ -38,7 +38,7 @@ impl<'a> Machine<'a> {
             match node.op {
                 Op::Keyword if node.argument == Value::NONE => {
                     let dict = self.evaluate(&node.children[0])?;
-                    let pairs = self.items(dict).chunks_exact(2);
+                    let pairs = self.items(dict).as_chunks::<2>().0.iter();
                     if self.kind(dict) != Kind::Dict
                         || pairs.clone().any(|pair| !matches!(pair[0], Value::Text(_)))
                     {
@@ -210,13 +210,13 @@ impl<'a> Machine<'a> {
     #[inline(never)]
     fn evaluate_builtin_method(&mut self, owner: Value, node: &Node) -> Step {
         let (name, nodes, kind) = (node.number() as u32, &node.children[1..], self.kind(owner));
-        if let ([generator @ Node { op: Op::Generator, .. }], Some(name)) = (nodes, Name::find(name)) {
-            if self.adds_items(owner, name) {
-                self.change(owner)?;
-                let listing = self.comprehend(generator, Goal::AddedTo(owner))?;
-                self.heap.recycle(listing.items);
-                return Ok(Value::NONE);
-            }
+        if let ([generator @ Node { op: Op::Generator, .. }], Some(name)) = (nodes, Name::find(name))
+            && self.adds_items(owner, name)
+        {
+            self.change(owner)?;
+            let listing = self.comprehend(generator, Goal::AddedTo(owner))?;
+            self.heap.recycle(listing.items);
+            return Ok(Value::NONE);
         }
         let (mut arguments, mut keywords) = (Arguments::new(), Keywords::new());
         if kind == Kind::Scalar {

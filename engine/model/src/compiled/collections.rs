@@ -351,7 +351,7 @@ impl Machine<'_> {
         let dict @ Value::Local(id) = self.heap.add(Kind::Dict, empty) else {
             unreachable!("it is on the heap")
         };
-        for pair in items.chunks_exact(2) {
+        for pair in items.as_chunks::<2>().0 {
             match self.find_key(dict, pair[0])? {
                 Some(position) => self.heap.objects[id as usize].items[position + 1] = pair[1],
                 None => self.heap.objects[id as usize].items.extend_from_slice(pair),

@@ -218,7 +218,7 @@ impl Machine<'_> {
     fn store_entries(&mut self, id: u32, dict: Value, path: u64, writes: &mut Writes) -> Step<()> {
         let (program, items) = (self.program, self.copy_items(dict));
         let mut present = SmallVec::<u32, 64>::new();
-        for (position, pair) in items.chunks_exact(2).enumerate() {
+        for (position, pair) in items.as_chunks::<2>().0.iter().enumerate() {
             if let Some(slot) = self.find_unchanged_entry(id, position, pair) {
                 present.push(slot);
                 continue;

@@ -76,7 +76,11 @@ impl Machine<'_> {
             }
         };
         self.change(counter)?;
-        items.chunks_exact(2).try_for_each(|pair| self.change_count(counter, op, pair[0], pair[1]))?;
+        items
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .try_for_each(|pair| self.change_count(counter, op, pair[0], pair[1]))?;
         self.heap.recycle(items);
         Ok(())
     }

@@ -80,9 +80,13 @@ impl Machine<'_> {
         let (holder, index) = self.evaluate_pair(node)?;
         let found = match (self.kind_and_items(holder), index) {
             ((Kind::List | Kind::Tuple, items), Value::Int(position)) => items.get(position as usize),
-            ((Kind::Dict, items), Value::Int(_) | Value::Text(_)) => {
-                items.chunks_exact(2).take(MAX_MEMBERS).find(|pair| pair[0] == index).map(|pair| &pair[1])
-            }
+            ((Kind::Dict, items), Value::Int(_) | Value::Text(_)) => items
+                .as_chunks::<2>()
+                .0
+                .iter()
+                .take(MAX_MEMBERS)
+                .find(|pair| pair[0] == index)
+                .map(|pair| &pair[1]),
             _ => None,
         };
         if let Some(&item) = found { Ok(item) } else { self.get_item(holder, index) }
@@ -371,10 +375,11 @@ impl Machine<'_> {
 
     fn unpack(&mut self, targets: &[Node], value: Value) -> Step<()> {
         let (kind, items) = self.kind_and_items(value);
-        if let ([first, second], Kind::Tuple, &[left, right]) = (targets, kind, items) {
-            if first.op != Op::Star && second.op != Op::Star {
-                return self.assign(first, left).and_then(|()| self.assign(second, right));
-            }
+        if let ([first, second], Kind::Tuple, &[left, right]) = (targets, kind, items)
+            && first.op != Op::Star
+            && second.op != Op::Star
+        {
+            return self.assign(first, left).and_then(|()| self.assign(second, right));
         }
         let mut items = self.list(value)?;
         if let Some(star) = targets.iter().position(|target| target.op == Op::Star) {

@@ -164,7 +164,7 @@ impl<'a> Machine<'a> {
     #[inline]
     pub fn count_step(&mut self) -> Step<()> {
         self.run.steps += 1;
-        if self.run.steps % 256 == 0 || self.heap.created_items > MAX_ITEMS {
+        if self.run.steps.is_multiple_of(256) || self.heap.created_items > MAX_ITEMS {
             self.check_limits()
         } else {
             Ok(())

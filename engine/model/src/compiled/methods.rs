@@ -15,10 +15,11 @@ impl Machine<'_> {
         arguments: &[Value],
         keywords: &[Keyword],
     ) -> Step {
-        if keywords.is_empty() && self.is_counter(owner) {
-            if let Some(result) = self.call_counter_method(owner, name, arguments)? {
-                return Ok(result);
-            }
+        if keywords.is_empty()
+            && self.is_counter(owner)
+            && let Some(result) = self.call_counter_method(owner, name, arguments)?
+        {
+            return Ok(result);
         }
         match (self.kind(owner), name, arguments, keywords) {
             (Kind::Dict, Name::Update, [] | [_], _) => {

@@ -48,10 +48,10 @@ impl Machine<'_> {
 
     #[inline]
     pub fn apply(&mut self, op: Op, left: Value, right: Value) -> Step {
-        if let (Value::Int(left), Value::Int(right)) = (left, right) {
-            if let Some(number) = calculate(op, left, right) {
-                return Ok(Value::Int(number));
-            }
+        if let (Value::Int(left), Value::Int(right)) = (left, right)
+            && let Some(number) = calculate(op, left, right)
+        {
+            return Ok(Value::Int(number));
         }
         self.apply_to_objects(op, left, right)
     }

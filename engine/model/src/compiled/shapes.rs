@@ -14,7 +14,7 @@ use super::value::{Kind, Value};
 pub const CHANGES_SHAPE: &str = "it changes the shape of a value";
 
 fn is_key(kind: Kind, position: usize) -> bool {
-    kind == Kind::Dict && position % 2 == 0
+    kind == Kind::Dict && position.is_multiple_of(2)
 }
 
 impl Machine<'_> {
@@ -27,10 +27,11 @@ impl Machine<'_> {
 
     /// Returns the slot of the length if the shape is resizable, and the container with its children.
     fn open_shape(&self, shape: Value) -> (Option<u32>, Value) {
-        if matches!(shape, Value::Stored(_)) && self.kind(shape) == Kind::Tuple {
-            if let [Value::Int(length_slot), positions] = *self.items(shape) {
-                return (Some(length_slot as u32), positions);
-            }
+        if matches!(shape, Value::Stored(_))
+            && self.kind(shape) == Kind::Tuple
+            && let [Value::Int(length_slot), positions] = *self.items(shape)
+        {
+            return (Some(length_slot as u32), positions);
         }
         (None, shape)
     }

@@ -125,12 +125,12 @@ impl Worker {
         branches.clear();
         machine.run.facts.clear();
         (machine.run.steps, machine.run.repeats, machine.heap.created_items) = (0, 0, 0);
-        if let Some(start) = start {
-            if machine.run_call(entry, start, branches).is_err() {
-                let reply = machine.explain();
-                self.cache_fallback(program, call, &reply);
-                return reply;
-            }
+        if let Some(start) = start
+            && machine.run_call(entry, start, branches).is_err()
+        {
+            let reply = machine.explain();
+            self.cache_fallback(program, call, &reply);
+            return reply;
         }
         let mut is_final = machine.run.facts.is_empty();
         for (picks, ending) in branches.iter() {

@@ -14,7 +14,7 @@ use dscheck_util::bit_set::BitSet;
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, members, walk};
 use crate::compiled::worker::{Reply, Worker};
-use crate::rules::{DirectResult, Gap, Leaf, Picks, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
+use crate::rules::{DirectResult, Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
 use crate::search::DirectCall;
 
 /// With more slots, most hold 0, so it is faster to find the others by their bits.

@@ -429,10 +429,10 @@ impl Expander {
         self.read_sets.set(tree, u64::MAX);
         self.step_ids[tree as usize] = UNKNOWN_STEP;
         let former_root = snapshot.rules.forest.trees[tree as usize].former_root;
-        if let Some(root) = former_root.filter(|_| !snapshot.is_exploring) {
-            if self.refresh_branches(snapshot, tree, walk(snapshot, root, &self.words), &mut Vec::new()) {
-                return false;
-            }
+        if let Some(root) = former_root.filter(|_| !snapshot.is_exploring)
+            && self.refresh_branches(snapshot, tree, walk(snapshot, root, &self.words), &mut Vec::new())
+        {
+            return false;
         }
         let miss_count = misses.len();
         if matches!(end, WalkEnd::Gap(_)) && self.fill_gap_directly(snapshot, tree, misses, miss_count) {

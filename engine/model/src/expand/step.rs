@@ -330,7 +330,7 @@ impl Expander {
             return if words[0] == self.words[0] { Target::Same } else { Target::Root(words[0]) };
         }
         ids.clone_from(&self.ids);
-        let leaves = words.chunks_exact(LEAF_WORDS).zip(self.words.chunks_exact(LEAF_WORDS));
+        let leaves = words.as_chunks::<LEAF_WORDS>().0.iter().zip(self.words.as_chunks::<LEAF_WORDS>().0);
         let first_leaf = snapshot.layout.leaf_count();
         // Both loops write each candidate at `dirty[len]`, and keep it by adding 1 to `len`. An `if` would
         // often be mispredicted.

@@ -95,7 +95,7 @@ const LABELS_PER_WORD: usize = 32;
 
 impl Labels {
     pub fn push(&mut self, label: u32) {
-        if self.len % LABELS_PER_WORD == 0 {
+        if self.len.is_multiple_of(LABELS_PER_WORD) {
             self.words.push(0);
         }
         self.words[self.len / LABELS_PER_WORD] |= u64::from(label) << (2 * (self.len % LABELS_PER_WORD));

@@ -51,7 +51,7 @@ impl AcceptedRun {
     fn shorten(&mut self) {
         let cycle = &mut self.cycle;
         let is_period = |&length: &usize| cycle.chunks(length).all(|round| round == &cycle[..length]);
-        let period = (1..cycle.len()).filter(|length| cycle.len() % length == 0).find(is_period);
+        let period = (1..cycle.len()).filter(|length| cycle.len().is_multiple_of(*length)).find(is_period);
         cycle.truncate(period.unwrap_or(cycle.len()));
         // If the stem and the cycle end with the same step from the same state, the cycle can begin there.
         while !cycle.is_empty() && self.stem.last() == cycle.last() {

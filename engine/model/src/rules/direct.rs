@@ -88,7 +88,7 @@ impl StateKey {
 }
 
 fn is_sampled(digest: u64) -> bool {
-    hash(digest) % SAMPLING_INTERVAL == 0
+    hash(digest).is_multiple_of(SAMPLING_INTERVAL)
 }
 
 /// The result of one direct run. A method that makes nondeterministic choices has one result for each

@@ -127,8 +127,8 @@ fn append_roots(file: &mut File, roots: &[u64]) -> io::Result<()> {
 fn read_roots(file: &File, first: usize, roots: &mut [u64]) -> io::Result<()> {
     let mut bytes = vec![0; size_of_val(roots)];
     read_at(file, &mut bytes, (first * ROOT_BYTES) as u64)?;
-    for (root, bytes) in roots.iter_mut().zip(bytes.chunks_exact(ROOT_BYTES)) {
-        *root = u64::from_le_bytes(bytes.try_into().expect("a chunk has eight bytes"));
+    for (root, &bytes) in roots.iter_mut().zip(bytes.as_chunks::<ROOT_BYTES>().0) {
+        *root = u64::from_le_bytes(bytes);
     }
     Ok(())
 }

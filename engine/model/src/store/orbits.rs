@@ -27,7 +27,7 @@ impl OrbitSizes {
 
     pub fn extend(&mut self, sizes: &[u32]) {
         extend_table(&mut self.sizes, sizes);
-        for chunk in self.sizes[self.prefix_sums.len() * PREFIX_STRIDE..].chunks_exact(PREFIX_STRIDE) {
+        for chunk in self.sizes[self.prefix_sums.len() * PREFIX_STRIDE..].as_chunks::<PREFIX_STRIDE>().0 {
             self.prefix_sums.push(self.prefix_sums.last().unwrap_or(&0) + total_size(chunk));
         }
     }

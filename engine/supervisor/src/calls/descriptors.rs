@@ -234,7 +234,7 @@ pub(super) fn time_out(call: &Call) -> Action {
     match call.number {
         Sysno::poll | Sysno::ppoll => {
             let mut entries = read_pollfds(call);
-            for entry in entries.chunks_exact_mut(POLLFD_SIZE) {
+            for entry in entries.as_chunks_mut::<POLLFD_SIZE>().0 {
                 entry[std::mem::offset_of!(libc::pollfd, revents)..].fill(0);
             }
             call.thread.write(call.arguments[0], &entries);
@@ -307,7 +307,7 @@ pub(super) fn list_polled(call: &Call) -> Vec<(u64, i16)> {
     let mut polled = Vec::new();
     match call.number {
         Sysno::poll | Sysno::ppoll => {
-            for entry in read_pollfds(call).chunks_exact(POLLFD_SIZE) {
+            for entry in read_pollfds(call).as_chunks::<POLLFD_SIZE>().0 {
                 // A `pollfd` begins with the descriptor, which is ignored if negative, and the events.
                 let descriptor = i32::from_ne_bytes([entry[0], entry[1], entry[2], entry[3]]);
                 if descriptor >= 0 {

@@ -37,10 +37,11 @@ impl Supervisor {
 
     /// Only a crash test has points there. A file without a name does not outlast the program.
     pub(super) fn report_mode_change(&mut self, call: &Call, file: &File) {
-        if self.streams.watches_stdout && file.metadata().is_ok_and(|found| found.nlink() > 0) {
-            if let Ok(path) = fs::read_link(os::link_to(file)) {
-                self.report_change(call, &[path]);
-            }
+        if self.streams.watches_stdout
+            && file.metadata().is_ok_and(|found| found.nlink() > 0)
+            && let Ok(path) = fs::read_link(os::link_to(file))
+        {
+            self.report_change(call, &[path]);
         }
     }
 

@@ -147,10 +147,11 @@ impl Supervisor {
         for file in folders.chain(others) {
             self.inodes.refresh(&file, now);
         }
-        if result >= 0 && is_open {
-            if let Ok(file) = self.threads[call.thread].duplicate(result as u64) {
-                self.inodes.refresh(&file, now);
-            }
+        if result >= 0
+            && is_open
+            && let Ok(file) = self.threads[call.thread].duplicate(result as u64)
+        {
+            self.inodes.refresh(&file, now);
         }
         if result >= 0 && !is_open {
             files.iter().for_each(|file| self.stamp_change(call, file, now));

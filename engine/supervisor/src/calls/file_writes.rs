@@ -204,10 +204,11 @@ impl Supervisor {
         if result >= 0 {
             self.note_crash_point();
         }
-        if result > 0 && self.reports_changes() {
-            if let Ok(file) = self.threads[call.thread].duplicate(target) {
-                self.report_file_change(call, &file);
-            }
+        if result > 0
+            && self.reports_changes()
+            && let Ok(file) = self.threads[call.thread].duplicate(target)
+        {
+            self.report_file_change(call, &file);
         }
         Ok(Action::Done)
     }

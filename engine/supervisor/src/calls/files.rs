@@ -108,10 +108,10 @@ impl Supervisor {
 
     /// Lets the disk copy a file while it still has its content.
     fn track_before_truncation(&mut self, path: &Path) {
-        if let (Ok(path), Ok(metadata)) = (path.canonicalize(), path.metadata()) {
-            if self.disk.follows(&path) {
-                self.disk.track(&path, &metadata);
-            }
+        if let (Ok(path), Ok(metadata)) = (path.canonicalize(), path.metadata())
+            && self.disk.follows(&path)
+        {
+            self.disk.track(&path, &metadata);
         }
     }
 

@@ -53,15 +53,15 @@ impl Supervisor {
     /// Handles the calls that would show the host's state, and has all others handled by `dispatch`.
     pub(super) fn dispatch_hiding_host(&mut self, call: &Call) -> io::Result<Action> {
         use Sysno::*;
-        if self.project_folder.is_some() {
-            if let Some(action) = self.hide_project_links(call)? {
-                return Ok(action);
-            }
+        if self.project_folder.is_some()
+            && let Some(action) = self.hide_project_links(call)?
+        {
+            return Ok(action);
         }
-        if self.rules.fixes_host_files {
-            if let Some(action) = self.use_host_file(call)? {
-                return Ok(action);
-            }
+        if self.rules.fixes_host_files
+            && let Some(action) = self.use_host_file(call)?
+        {
+            return Ok(action);
         }
         match call.number {
             stat | lstat | fstat | newfstatat | statx => self.read_status(call),

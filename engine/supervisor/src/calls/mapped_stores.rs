@@ -132,11 +132,7 @@ impl Supervisor {
         self.protect(id, &mappings, libc::PROT_READ)?;
         if let Ok(metadata) = target.path.metadata() {
             let offset = target.offset + (address - target.addresses.start);
-            self.disk.note_store(
-                &metadata,
-                Some(&(offset..offset + 1)).filter(|_| !is_long),
-                self.clock.now(),
-            );
+            self.disk.note_store(&metadata, (!is_long).then_some(&(offset..offset + 1)), self.clock.now());
             self.report_named_change("store", std::slice::from_ref(&target.path));
         }
         Ok(true)

@@ -137,15 +137,15 @@ impl Supervisor {
 
     fn dispatch(&mut self, call: &Call) -> io::Result<Action> {
         use Sysno::*;
-        if self.network.is_some() {
-            if let Some(action) = self.dispatch_for_server(call)? {
-                return Ok(action);
-            }
+        if self.network.is_some()
+            && let Some(action) = self.dispatch_for_server(call)?
+        {
+            return Ok(action);
         }
-        if self.rules.has_linux_calls {
-            if let Some(action) = self.dispatch_later_call(call)? {
-                return Ok(action);
-            }
+        if self.rules.has_linux_calls
+            && let Some(action) = self.dispatch_later_call(call)?
+        {
+            return Ok(action);
         }
         Ok(match call.number {
             clock_gettime | gettimeofday | time => self.read_clock(call),

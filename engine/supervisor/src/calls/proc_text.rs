@@ -166,10 +166,11 @@ impl Supervisor {
             if device != mapping.device {
                 return Mapping { device, inode, ..mapping }.to_string();
             }
-        } else if let Some((name, _)) = line.split_once(' ') {
-            if line.ends_with(" kB") && !name.ends_with("Size:") {
-                return format!("{name:16}{:8} kB", 0);
-            }
+        } else if let Some((name, _)) = line.split_once(' ')
+            && line.ends_with(" kB")
+            && !name.ends_with("Size:")
+        {
+            return format!("{name:16}{:8} kB", 0);
         }
         line.to_owned()
     }

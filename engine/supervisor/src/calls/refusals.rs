@@ -56,7 +56,7 @@ impl Supervisor {
     }
 
     fn correct_pollfds(&mut self, call: &Call) {
-        for (index, entry) in read_pollfds(call).chunks_exact(POLLFD_SIZE).enumerate() {
+        for (index, entry) in read_pollfds(call).as_chunks::<POLLFD_SIZE>().0.iter().enumerate() {
             let descriptor = i32::from_ne_bytes([entry[0], entry[1], entry[2], entry[3]]);
             let [wanted, found] = [4, 6].map(|start| i16::from_ne_bytes([entry[start], entry[start + 1]]));
             let Ok(file) = self.threads[call.thread].duplicate(descriptor as u64) else { continue };

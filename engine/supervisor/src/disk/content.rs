@@ -169,7 +169,7 @@ impl Content {
     /// Returns this content with zeros from `offset` to the end of that block.
     pub fn clear_rest_of_block(&self, offset: u64) -> Content {
         let mut content = self.clone();
-        if offset < self.length && offset % BLOCK != 0 {
+        if offset < self.length && !offset.is_multiple_of(BLOCK) {
             let mut cut = self.clone();
             cut.set_length(offset);
             content.copy_block(&cut, offset / BLOCK);

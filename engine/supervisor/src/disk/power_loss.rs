@@ -203,10 +203,11 @@ fn draw_survivor(
     rules: Rules,
     random: &mut Random,
 ) -> Rc<Content> {
-    if rules.loses_appended_data && random.one_in(KEEPS_ONLY_LENGTH_ONE_IN) {
-        if let Some(padded) = durable.pad_to(present.length) {
-            return Rc::new(padded);
-        }
+    if rules.loses_appended_data
+        && random.one_in(KEEPS_ONLY_LENGTH_ONE_IN)
+        && let Some(padded) = durable.pad_to(present.length)
+    {
+        return Rc::new(padded);
     }
     match durable.tear(present, random) {
         Some(torn) if !random.one_in(3) => Rc::new(torn),

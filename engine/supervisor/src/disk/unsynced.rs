@@ -194,8 +194,8 @@ impl Disk {
         };
         // The journal may be long, and most files have no entry in it.
         let searched = if versions.has_pending_resize() { self.journal.len() } else { 0 };
-        for index in 0..searched {
-            let (_, Change::Resize(_, snapshot)) = &self.journal[index] else { continue };
+        for (index, (_, change)) in self.journal.iter().enumerate().take(searched) {
+            let Change::Resize(_, snapshot) = change else { continue };
             if let Some(durable) = snapshot.find_content(shared) {
                 epoch.prefixes.end = index + 1;
                 epoch.next_length = Some(durable.length);

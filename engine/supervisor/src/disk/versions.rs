@@ -146,7 +146,7 @@ impl Versions {
     fn update_cut_block(&mut self, scope: &Scope) {
         let offset = self.latest.length;
         match scope {
-            Scope::Length if offset < self.submitted.length && offset % BLOCK != 0 => {
+            Scope::Length if offset < self.submitted.length && !offset.is_multiple_of(BLOCK) => {
                 self.cut_block = Some(CutBlock { offset, old: self.submitted.clone() });
             }
             Scope::Sync(bytes) => {

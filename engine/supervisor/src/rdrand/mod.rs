@@ -32,10 +32,10 @@ const STATUS_FLAGS: u64 = 0x8d5;
 /// Patches a private mapping of `size` bytes at `address`, which shows a file from `offset` on.
 pub fn patch_mapping(thread: Tracee, file: &File, address: u64, size: u64, offset: u64) {
     for place in search::find_opcodes(file) {
-        if let Some(distance) = place.checked_sub(offset).filter(|&distance| distance < size) {
-            if thread.read(address + distance, OPCODE.len()) == OPCODE {
-                thread.patch_code(address + distance, &FAULTING_OPCODE);
-            }
+        if let Some(distance) = place.checked_sub(offset).filter(|&distance| distance < size)
+            && thread.read(address + distance, OPCODE.len()) == OPCODE
+        {
+            thread.patch_code(address + distance, &FAULTING_OPCODE);
         }
     }
 }

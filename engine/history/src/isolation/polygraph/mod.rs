@@ -130,10 +130,11 @@ pub fn check_in_windows(
             return Ok(Some(PolygraphVerdict::Violated(core.iter().map(|&txn| ids[txn as usize]).collect())));
         }
         // Pruning does not depend on the number of conflicts, so once is enough.
-        if max_conflicts == WINDOW_CONFLICTS[0] && facts.count <= MAX_PRUNED_EARLY {
-            if let violated @ PolygraphVerdict::Violated(_) = prune_and_solve(facts, level, base, 0, budget) {
-                return Ok(Some(violated));
-            }
+        if max_conflicts == WINDOW_CONFLICTS[0]
+            && facts.count <= MAX_PRUNED_EARLY
+            && let violated @ PolygraphVerdict::Violated(_) = prune_and_solve(facts, level, base, 0, budget)
+        {
+            return Ok(Some(violated));
         }
     }
     Ok(None)
@@ -160,12 +161,11 @@ pub fn check_whole(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &
             }
             _ => {}
         }
-    } else if level == StrongLevel::ParallelSnapshot {
-        if let holds @ PolygraphVerdict::Holds(_) =
+    } else if level == StrongLevel::ParallelSnapshot
+        && let holds @ PolygraphVerdict::Holds(_) =
             prune_and_solve(facts, StrongLevel::Snapshot, base, u64::MAX, budget)
-        {
-            return holds;
-        }
+    {
+        return holds;
     }
     prune_and_solve(facts, level, base, u64::MAX, budget)
 }

@@ -101,10 +101,10 @@ fn find_reasons(
         }
     }
     let mut record = |before: u32, after: u32, reason: EdgeReason| {
-        if let Some(best) = reasons.get_mut(&(before, after)) {
-            if best.is_none_or(|best| complexity(reason) < complexity(best)) {
-                *best = Some(reason);
-            }
+        if let Some(best) = reasons.get_mut(&(before, after))
+            && best.is_none_or(|best| complexity(reason) < complexity(best))
+        {
+            *best = Some(reason);
         }
     };
     emit_edges(facts, level, base, budget, &mut record)?;

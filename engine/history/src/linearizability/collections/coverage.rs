@@ -122,7 +122,7 @@ fn toggle_suffix(tree: &mut [u32], segment: u32, value_id: u32) {
     let mut index = segment as usize + 1;
     while index <= tree.len() {
         tree[index - 1] ^= value_id;
-        index += index & index.wrapping_neg();
+        index += index.isolate_lowest_one();
     }
 }
 

@@ -32,7 +32,7 @@ impl<'a> InterruptPoller<'a> {
     pub(crate) fn tick(&self) -> Result<(), ReadError> {
         let ticks = self.ticks.get().wrapping_add(1);
         self.ticks.set(ticks);
-        if ticks % Self::POLL_INTERVAL == 0 && !(self.should_continue)() {
+        if ticks.is_multiple_of(Self::POLL_INTERVAL) && !(self.should_continue)() {
             return Err(ReadError::line(0, "interrupted"));
         }
         Ok(())

@@ -85,15 +85,14 @@ impl Recorder {
             }
             columns.key[row] = key;
         }
-        if let Payload::Code(argument) = event.argument {
-            if argument != columns.argument[row] {
-                let actual = show(&columns.pool, argument);
-                let expected = show(&columns.pool, columns.argument[row]);
-                let message = format!(
-                    "a return with argument {actual}, but it was invoked in line {line} with {expected}"
-                );
-                return Err(ReadError::line(event.line, message));
-            }
+        if let Payload::Code(argument) = event.argument
+            && argument != columns.argument[row]
+        {
+            let actual = show(&columns.pool, argument);
+            let expected = show(&columns.pool, columns.argument[row]);
+            let message =
+                format!("a return with argument {actual}, but it was invoked in line {line} with {expected}");
+            return Err(ReadError::line(event.line, message));
         }
         Ok(())
     }

@@ -134,7 +134,7 @@ impl ReadsFrom {
         let invoked_count =
             writes.partition_point(|&write| columns.begin[write as usize] < columns.end[access]);
         let differs = |write: &&u32| columns.value[**write as usize] != columns.value[access];
-        let initial = Some(INITIAL).filter(|_| columns.value[access] != columns.initial);
+        let initial = (columns.value[access] != columns.initial).then_some(INITIAL);
         let before = writes[..invoked_count].iter().rev().find(differs).copied();
         before.or(initial).or_else(|| writes[invoked_count..].iter().find(differs).copied())
     }

@@ -33,11 +33,11 @@ impl<'a> Compiler<'a> {
         let ttl = if call.is_nested || lease.is_some() { None } else { self.take_ttl(&mut call.argument)? };
         let succeeded = call.result.boolean("succeeded")? != Some(false);
         // The error `no-lease` says that the lease did not exist, and that nothing was written.
-        if let Some(lease) = lease.filter(|_| !call.is_nested) {
-            if call.result.word("error", &["no-lease"])?.is_some() {
-                call.steps.push(Step::Read(lease, Entry::ABSENT));
-                return Ok(());
-            }
+        if let Some(lease) = lease.filter(|_| !call.is_nested)
+            && call.result.word("error", &["no-lease"])?.is_some()
+        {
+            call.steps.push(Step::Read(lease, Entry::ABSENT));
+            return Ok(());
         }
         if !succeeded && conditions.is_empty() {
             return invalid(

@@ -193,15 +193,15 @@ impl Block {
             expander.load(context.snapshot, state);
             // The fast path. It finishes only states that the general path would finish too, so the queries
             // do not depend on this thread's caches.
-            if let Some(enabled) = enabled.as_mut() {
-                if self.try_with_index(context, expander, batch, enabled, state) {
-                    if is_blocked {
-                        self.finished_ahead.insert(position as u32);
-                    } else {
-                        self.next = state + 1;
-                    }
-                    continue;
+            if let Some(enabled) = enabled.as_mut()
+                && self.try_with_index(context, expander, batch, enabled, state)
+            {
+                if is_blocked {
+                    self.finished_ahead.insert(position as u32);
+                } else {
+                    self.next = state + 1;
                 }
+                continue;
             }
             // The general path: first the properties, and then the steps.
             expander.mark_stale_trees(context.snapshot);

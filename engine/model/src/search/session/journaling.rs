@@ -79,11 +79,11 @@ impl Session<'_> {
         &mut self,
         write: impl FnOnce(&mut Journal, &mut StateSpace) -> io::Result<()>,
     ) {
-        if let Some(journal) = &mut self.journal {
-            if let Err(error) = write(journal, &mut self.space) {
-                self.unreported_error = Some(error.to_string());
-                (self.journal, self.journal_error) = (None, Some(error));
-            }
+        if let Some(journal) = &mut self.journal
+            && let Err(error) = write(journal, &mut self.space)
+        {
+            self.unreported_error = Some(error.to_string());
+            (self.journal, self.journal_error) = (None, Some(error));
         }
     }
 

@@ -158,7 +158,7 @@ impl RandomWalks {
             takes_random_steps: true,
             length: self.length,
             extends_corpus: self.is_guided,
-            checks_liveness: !self.liveness.is_empty() && number % self.liveness_interval == 0,
+            checks_liveness: !self.liveness.is_empty() && number.is_multiple_of(self.liveness_interval),
             goal_search_states: MIN_GOAL_SEARCH_STATES << doublings,
             ..WalkPlan::default()
         };
@@ -219,7 +219,7 @@ impl RandomWalks {
     /// Every second walk starts from another initial state, until each has had one.
     fn select_unused_initial(&self, number: u64) -> Option<usize> {
         let (turn, count) = (number / 2, self.initial.len() as u64);
-        (self.is_guided && number % 2 == 0 && turn < count)
+        (self.is_guided && number.is_multiple_of(2) && turn < count)
             .then(|| ((hash(self.seed) % count + turn * INITIAL_STRIDE) % count) as usize)
     }
 

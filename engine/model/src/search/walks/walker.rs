@@ -463,10 +463,10 @@ impl<'a> Walker<'a> {
         if is_first_try && !self.progress.may_be_lasso && self.has_unmet_goal() {
             self.progress.may_be_lasso = !self.has_fair_step(rules, cursor)?;
         }
-        if let Some(watched) = self.plan.watched_step.filter(|_| is_first_try) {
-            if let Some(finding) = self.find_raising_step(rules, cursor, watched)? {
-                return Ok(self.report(finding));
-            }
+        if let Some(watched) = self.plan.watched_step.filter(|_| is_first_try)
+            && let Some(finding) = self.find_raising_step(rules, cursor, watched)?
+        {
+            return Ok(self.report(finding));
         }
         if depth >= self.plan.length {
             return Ok(Stage::End);

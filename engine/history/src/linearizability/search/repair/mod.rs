@@ -275,7 +275,7 @@ impl<'t> RepairSearch<'t> {
         let (round, width) = (self.repair.round, self.width());
         self.repair.moves += 1;
         if self.repair.moves <= ROUND_MOVES * width * luby(round) {
-            if self.repair.moves % (MOVES_PER_WEIGHTING * width) == 0 {
+            if self.repair.moves.is_multiple_of(MOVES_PER_WEIGHTING * width) {
                 self.raise_weights();
             }
             if self.repair.moves % width == 1 {

@@ -50,7 +50,7 @@ impl MoveSelector {
         record.work += work as f64;
         record.successes += f64::from(is_success);
         self.moves += 1;
-        if self.moves % MOVES_PER_UPDATE == 0 {
+        if self.moves.is_multiple_of(MOVES_PER_UPDATE) {
             self.update_weights();
         }
     }
