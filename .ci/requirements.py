@@ -7,8 +7,7 @@ from pathlib import Path
 project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text("utf-8"))["project"]
 extras = project["optional-dependencies"]
 requirements = {
-    # The latest pyarrow cannot be imported with the oldest NumPy.
-    "oldest": [text.replace(">=", "==", 1) for text in project["dependencies"] + extras["parquet"]],
+    "oldest": [text.replace(">=", "==", 1) for text in project["dependencies"]],
     "ruff": [text for text in extras["dev"] if text.startswith("ruff")],
 }
 print(*requirements[sys.argv[1]], sep="\n")

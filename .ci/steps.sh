@@ -1,5 +1,6 @@
-# The steps of .ci/run and .ci/full. They need the oldest Python that dscheck supports, Rust, and root on Debian to install
-# missing packages. The newest Python is the one on the PATH, or else comes from conda-forge, with micromamba.
+# The steps of .ci/run and .ci/full. They need the Python of .python-version, which is the oldest that dscheck supports,
+# Rust, and root on Debian to install missing packages. The newest Python is the one on the PATH, or else comes from
+# conda-forge, with micromamba.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -26,7 +27,7 @@ export DSCHECK_BROWSER=1 DSCHECK_REQUIRE_SYSTEMS=1 # fail instead of skipping if
 export DSCHECK_CORPUS=${DSCHECK_CORPUS:-$PWD/../shared/corpus}
 export DSCHECK_STOP_FILE=$scratch/stopping # see tests/support/passes.py
 export CARGO_TARGET_DIR=$workspace/cargo
-PYTHON=$("${PYTHON:-python3}" -c 'import sys; print(sys.executable)')
+PYTHON=$("${PYTHON:-python$(<.python-version)}" -c 'import sys; print(sys.executable)')
 python3() { "$PYTHON" "$@"; }
 
 # `step NAME [ARGUMENT...]` calls a function in a subshell, and prints how long it took.
@@ -210,7 +211,7 @@ packages() {
 
 # For the tests of `pytest --ci`: a browser, two databases, network namespaces, and the language of the docs' adapters.
 CI_PACKAGES=(chromium=chromium postgresql redis-server iproute2 go=golang-go)
-# They also run some of CPython's own tests, which Debian packages apart. That package serves no other Python.
-if [[ $(python3 -c 'import sys; print(sys.base_prefix)') == /usr ]] && ! python3 -c 'import test.test_select' 2>/dev/null; then
-    CI_PACKAGES+=("$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')")
+# They also run some of CPython's own tests, on Debian's Python if ours lacks them.
+if [[ -x /usr/bin/python3 ]] && ! python3 -c 'import test.test_select' 2>/dev/null; then
+    CI_PACKAGES+=("$(/usr/bin/python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')")
 fi

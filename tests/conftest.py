@@ -55,7 +55,7 @@ MIN_CORES_FOR_QUICK_WORKERS = 4
 """Each worker imports all tests and fills its own caches. On two cores, that takes back most of the gain."""
 
 GARBAGE_THRESHOLD = 10_000
-"""Allocations between two runs of the garbage collector. Python 3.11 has 700."""
+"""Allocations between two runs of the garbage collector. Python's default is 2,000."""
 
 
 def pytest_configure(config: pytest.Config) -> None:

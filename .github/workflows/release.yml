@@ -1,4 +1,4 @@
-# Builds wheels for Python 3.11 and later, and the source distribution, and installs and tries each of them.
+# Builds wheels for Python 3.14 and later, and the source distribution, and installs and tries each of them.
 # A tag that starts with v publishes them if the tests pass; PyPI must list this workflow as a trusted publisher
 # of dscheck. Started by hand, it only tests and builds. Every week it only builds, since no other workflow
 # compiles the engine for macOS, Windows and Arm.
@@ -42,7 +42,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: |
@@ -52,7 +52,7 @@ jobs:
             exit 1
           fi
       - run: python .github/absolute_links.py
-      - run: pip install 'maturin[zig]>=1.16,<2'
+      - run: pip install 'maturin[zig]>=1.17,<2'
       - if: matrix.name == 'source'
         run: maturin sdist --out dist
       - if: matrix.name != 'source'

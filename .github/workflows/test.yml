@@ -33,7 +33,19 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install -y python3-dev python3-venv
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-go@v6 # Debian's Go, Node.js and Java are too old
+        with:
+          go-version: "1.27"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v3 # for the newest Python, and some servers
       - run: rustup component add clippy rustfmt
       - uses: actions/cache@v5 # .ci/full starts from nothing

@@ -60,7 +60,7 @@ class CommandLine:
         try:
             print(json.dumps(words), file=self._child.stdin, flush=True)
             code, output = json.loads(self._child.stdout.readline())
-        except (BrokenPipeError, json.JSONDecodeError):
+        except BrokenPipeError, json.JSONDecodeError:
             raise BenchmarkError(f"{self.python} gave no reply to: dscheck {' '.join(words)}") from None
         return Reply(words, code, output)
 

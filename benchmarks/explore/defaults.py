@@ -95,7 +95,7 @@ def compare(job: Job, runs: int) -> Row:
     for options in list_alternatives(result):
         try:
             other, seconds = time_search(job, options, min(default, best))
-        except (NotSymmetric, TimeoutError):
+        except NotSymmetric, TimeoutError:
             continue
         if other.request.omission is not None:  # `symmetry="on"` has left out a property
             continue

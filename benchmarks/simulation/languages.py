@@ -46,7 +46,7 @@ def build_node(language: str, folder: Path) -> list[str]:
             call([tool, "build", "-o", node, "broadcast.go"], _SOURCES)
             return [node]
         case "rust":
-            call([tool, "--edition=2021", "-O", "-o", node, "broadcast.rs"], _SOURCES)
+            call([tool, "--edition=2024", "-O", "-o", node, "broadcast.rs"], _SOURCES)
             return [node]
         case "java":
             call([tool, "-d", node, "Broadcast.java"], _SOURCES)

@@ -53,7 +53,7 @@ class Store(JsonLinesSystem):
 def build_server(name: str, folder: Path) -> Path:
     server, arguments = folder / name, ENGINES[name].compiler_arguments
     if arguments:
-        call(["cc", "-O1", "-o", str(server), "server.c", *arguments], _SOURCES)
+        call(["cc", "-std=gnu23", "-O1", "-o", str(server), "server.c", *arguments], _SOURCES)
     else:
         call(["go", "build", "-buildvcs=false", "-o", str(server)], _SOURCES / name)
     return server

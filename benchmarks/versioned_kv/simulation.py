@@ -15,7 +15,7 @@ from benchmarks.versioned_kv.workload import Request, Settings, Workload
 
 Process = Generator[int, None, Any]
 """Yields the ticks for which it sleeps."""
-Script = Generator[Request | float, Map, None]
+Script = Generator[Request | float, Map]
 """Yields requests, and receives their results. A number is a pause in seconds."""
 
 

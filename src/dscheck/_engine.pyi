@@ -16,24 +16,23 @@ import pathlib
 from array import array
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from os import PathLike
-from typing import Any, Protocol, Self, TypeAlias, TypeVar, final, type_check_only
+from typing import Any, Protocol, Self, final, type_check_only
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.checker.search.temporal.formulas import FormulaQuestion
 
-_FunctionTable: TypeAlias = tuple[Any, ...]
+type _FunctionTable = tuple[Any, ...]
 """A `histories.formats.function_table.FunctionTable`. Importing it would make a cycle."""
-Buffer: TypeAlias = npt.NDArray[Any] | array[int] | bytes | memoryview
+type Buffer = npt.NDArray[Any] | array[int] | bytes | memoryview
 """A contiguous array of numbers. The element type depends on the parameter."""
-Path: TypeAlias = list[tuple[int, int]]
+type Path = list[tuple[int, int]]
 """One run's path in a decision tree: (observation, result) pairs, or (-arity, pick) for a choice."""
-Step: TypeAlias = tuple[int, list[int], list[int]]
+type Step = tuple[int, list[int], list[int]]
 """(tree or -1 for an initial state, picks, slot values after the step)."""
-_T = TypeVar("_T")
 
-DirectCall: TypeAlias = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None, bool]
+type DirectCall = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None, bool]
 """A function, its arguments, whether it is a step, the leaf of True if it is a boolean predicate, and whether
 it may insert keys by reading a `defaultdict`."""
 
@@ -270,7 +269,7 @@ class VariableBase:
 
     def __get__(self, owner: Any, cls: type | None = None, /) -> Any: ...
 
-def call_with_states(states: list[DirectState], function: Callable[[], _T], /) -> _T:
+def call_with_states[T](states: list[DirectState], function: Callable[[], T], /) -> T:
     """Call a function, during which this thread reads variables from these states."""
 
 @final
@@ -371,7 +370,7 @@ class DirectState:
         """Return the value of a slot that belongs to no cell."""
     def note_other_read(self) -> None:
         """Keep the result of the current call out of the memo."""
-    def choose(self, options: Sequence[_T], /) -> _T: ...
+    def choose[T](self, options: Sequence[T], /) -> T: ...
     def switch_state(self) -> bool:
         """Move to the other state of the step whose property is running. Return False if there is none."""
     def discard(self, allows_defaults: bool = True, /) -> bool:
@@ -879,9 +878,9 @@ class ParseError(Exception):
 def count_object_lines(chunk: bytes, opener: int) -> int | None:
     """Count the line feeds. Return None if one is followed by anything but `{`, `opener` or a line feed."""
 
-_EncodedColumn: TypeAlias = tuple[memoryview, Cells]
+type _EncodedColumn = tuple[memoryview, Cells]
 """The code of each row as int32, and the distinct cells."""
-_Table: TypeAlias = tuple[list[str], list[_EncodedColumn], memoryview, list[tuple[int, list[str]]]]
+type _Table = tuple[list[str], list[_EncodedColumn], memoryview, list[tuple[int, list[str]]]]
 """The names of JSON fields, the columns, the line of each row as int64, and the rows that may not be data."""
 
 @final
@@ -1106,12 +1105,12 @@ class LinearizabilityMonitor:
 
 # -- transaction dependency graphs
 
-_Cycle: TypeAlias = tuple[list[tuple[int, int, int, int]], bool, int, bool]
+type _Cycle = tuple[list[tuple[int, int, int, int]], bool, int, bool]
 """See `Dependencies.cycle`."""
 
-_Rows: TypeAlias = tuple[_Integers, _Bytes, _Integers, _Integers]
+type _Rows = tuple[_Integers, _Bytes, _Integers, _Integers]
 """The process, outcome, invoked and returned columns of transactions."""
-_Micro: TypeAlias = tuple[_Integers, _Bytes, _Integers, _Integers]
+type _Micro = tuple[_Integers, _Bytes, _Integers, _Integers]
 """The offsets, kind, key and value columns of their micro-operations."""
 
 def infer_from_appends(
@@ -1224,7 +1223,7 @@ def read_foreign(format: str, files: list[bytes]) -> dict[str, Any]:
 
 # -- linearizability by data type
 
-_Column: TypeAlias = Any
+type _Column = Any
 """A numpy array, or any other contiguous buffer of numbers."""
 
 def near_linear(
@@ -1473,10 +1472,10 @@ class StepCache:
 
 # -- weak levels, and strong levels with an unknown version order
 
-_Link: TypeAlias = tuple[int, int, str, int, int]
+type _Link = tuple[int, int, str, int, int]
 """An edge between two transactions: (source, target, kind, key or -1, the reader that forces it or -1)."""
-_Integers: TypeAlias = npt.NDArray[np.int64]
-_Bytes: TypeAlias = npt.NDArray[np.uint8]
+type _Integers = npt.NDArray[np.int64]
+type _Bytes = npt.NDArray[np.uint8]
 
 @final
 class Registers:
@@ -1497,9 +1496,9 @@ class Registers:
         cls, rows: _Rows, micro: _Micro, position: _Integers, *, initial: int, timed: bool, partial: bool
     ) -> Self: ...
 
-_WriterChoices: TypeAlias = list[tuple[int, int, int]]
+type _WriterChoices = list[tuple[int, int, int]]
 """(reader, key, writer) of reads whose value several transactions wrote."""
-_ExcludedWriters: TypeAlias = list[tuple[int, int, int, bool, int]]
+type _ExcludedWriters = list[tuple[int, int, int, bool, int]]
 """Writers that a read cannot have read from: (reader, key, intervening writer, whether real time is needed to
 exclude them, their number).
 

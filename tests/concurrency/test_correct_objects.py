@@ -336,7 +336,7 @@ def test_patches_are_undone(cls: type[Any], tmp_path: Path, monkeypatch: pytest.
     before = [getattr(owner, name) for owner, name in names]
     try:
         linearizable(lambda: cls(), settings=FEW_EXAMPLES)()
-    except (AssertionError, DscheckError, KeyboardInterrupt):
+    except AssertionError, DscheckError, KeyboardInterrupt:
         assert cls is not Imports
     assert [getattr(owner, name) for owner, name in names] == before
     assert type(REENTRANT) is type(threading.RLock())

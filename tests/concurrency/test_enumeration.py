@@ -46,7 +46,7 @@ class Store:
 
 class UnlockedGet(Store):
     def get(self, key):
-        return self._items[key] if key in self._items else None  # noqa: SIM401 - this is the bug
+        return self._items[key] if key in self._items else None
 
 
 class HiddenLoss(Store):

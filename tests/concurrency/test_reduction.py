@@ -53,7 +53,7 @@ class Alias:
         self._view = [self._items]
 
     def victim(self):
-        return self._view[0][0] if 0 in self._view[0] else None  # noqa: SIM401 - this is the bug
+        return self._view[0][0] if 0 in self._view[0] else None
 
     def other(self):
         self._remove()

@@ -33,7 +33,7 @@ def test_all_source_files_are_installed() -> None:
 
 
 def test_the_engine_is_compiled_in() -> None:
-    """One extension module, for the stable ABI: one wheel serves every Python from 3.11 on."""
+    """One extension module, for the stable ABI: one wheel serves every Python from 3.14 on."""
     [engine] = [path.name for path in INSTALLED.iterdir() if path.name.endswith(tuple(EXTENSION_SUFFIXES))]
     assert engine in ("_engine.abi3.so", "_engine.pyd")
 

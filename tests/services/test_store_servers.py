@@ -91,7 +91,7 @@ def minio(loopback_alone, tmp_path, monkeypatch):  # noqa: F811
     def try_create():
         try:
             return bool(bucket.request("create_bucket"))
-        except (NoEffect, OSError):
+        except NoEffect, OSError:
             return False
 
     server.start()

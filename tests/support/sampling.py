@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import TypeVar
 
 from hypothesis import settings
-
-T = TypeVar("T")
 
 _EXAMPLES = settings().max_examples
 """Hypothesis's default number of examples: 5 (quick), 50 (thorough) or 3,000 (search)."""
@@ -20,6 +17,6 @@ def scale_count(count: int) -> int:
     return max(1, count * _EXAMPLES // 100)
 
 
-def subsample(examples: Iterable[T]) -> Iterator[T]:
+def subsample[T](examples: Iterable[T]) -> Iterator[T]:
     """Yield every 11th example in a quick run (a prime, to avoid patterns), and otherwise all."""
     return islice(examples, 0, None, 11 if _IS_QUICK else 1)

@@ -1,6 +1,6 @@
 module applications
 
-go 1.26.8
+go 1.27
 
 require (
 	github.com/hibiken/asynq v0.26.0

@@ -99,7 +99,7 @@ class Node:
             self.upstream.write(b"%d\n" % len(store.entries))
             self.upstream.flush()
             entries = json.loads(self.upstream.readline())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             if self.upstream:
                 with suppress(OSError):
                     self.upstream.close()

@@ -56,7 +56,7 @@ def build_node(language: str, folder: Path) -> Node:
     if language == "Python":
         return Node((sys.executable, str(Path(__file__).with_name("python_node") / "main.py")), folder)
     if not shutil.which("go"):
-        raise BenchmarkError("the node programs need Go 1.19 or later, but go is not on the PATH")
+        raise BenchmarkError("the node programs need Go 1.27 or later, but go is not on the PATH")
     binary = str(folder / "node")
     call(["go", "build", "-buildvcs=false", "-o", binary], Path(__file__).with_name("node"))
     return Node((binary,), folder)

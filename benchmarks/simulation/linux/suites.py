@@ -48,10 +48,21 @@ class Suite(ABC):
         """Return the program that runs these tests."""
 
 
+def find_python_with_tests() -> str | None:
+    """Return this Python, or else the system's. Debian packages its tests apart, and conda omits them."""
+    for python in filter(os.path.exists, (sys.executable, "/usr/bin/python3")):
+        command = [python, "-I", "-c", "import test.test_select"]
+        if subprocess.run(command, capture_output=True, check=False).returncode == 0:
+            return python
+    return None
+
+
 class PythonSuite(Suite):
     def __init__(self, module: str) -> None:
-        self.version = sys.version.split()[0]
-        self._command = (sys.executable, "-I", "-B", str(Path(__file__).with_name("unittests.py")), module)
+        if (python := find_python_with_tests()) is None:
+            raise BenchmarkError("no Python has CPython's tests; on Debian, install libpython3.N-testsuite")
+        self.version = subprocess.check_output([python, "--version"], text=True).split()[1]
+        self._command = (python, "-I", "-B", str(Path(__file__).with_name("unittests.py")), module)
 
     def _list_all(self) -> list[str]:
         output = run_on_linux(self.select([]))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from benchmarks.process import format_row
 from benchmarks.verify.general.tools import Ending, Outcome
@@ -12,7 +12,7 @@ DSCHECK: Final = "dscheck"
 PORCUPINE: Final = "Porcupine"
 BASELINE: Final = "baseline"
 
-Row: TypeAlias = Mapping[str, Outcome]
+type Row = Mapping[str, Outcome]
 """The outcome of each tool on one history."""
 
 

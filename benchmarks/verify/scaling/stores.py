@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from itertools import count
 from random import Random
-from typing import Any, ClassVar, Final, NamedTuple, TypeAlias
+from typing import Any, ClassVar, Final, NamedTuple
 
 from benchmarks.verify.general.runs import Call
 
@@ -23,7 +23,7 @@ class Request(NamedTuple):
     key: int | None = None
 
 
-Send: TypeAlias = Callable[..., Any]
+type Send = Callable[..., Any]
 """Takes the fields of a `Request`, makes the call, and returns its result."""
 
 

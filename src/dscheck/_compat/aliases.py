@@ -20,10 +20,7 @@ from collections.abc import Callable, Mapping
 from functools import wraps
 from importlib import import_module
 from types import MethodType
-from typing import Any, TypeVar, cast
-
-_Class = TypeVar("_Class", bound=type)
-_Function = TypeVar("_Function", bound=Callable[..., Any])
+from typing import Any, cast
 
 
 class _Attribute:
@@ -41,8 +38,8 @@ class _Attribute:
         setattr(instance, self.current_name, value)
 
 
-def attributes(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
-    def decorate(cls: _Class) -> _Class:
+def attributes[Class: type](renamed: Mapping[str, str]) -> Callable[[Class], Class]:
+    def decorate(cls: Class) -> Class:
         for former, current in renamed.items():
             setattr(cls, former, _Attribute(current))
         return cls
@@ -75,10 +72,10 @@ class Overridable(ABCMeta):
         return {name: value.current_name for name, value in members if isinstance(value, _Attribute)}
 
 
-def keywords(renamed: Mapping[str, str]) -> Callable[[_Function], _Function]:
+def keywords[Function: Callable[..., Any]](renamed: Mapping[str, str]) -> Callable[[Function], Function]:
     """Return a decorator that keeps former names of keyword arguments. Hot loops bypass it with `direct`."""
 
-    def decorate(function: _Function) -> _Function:
+    def decorate(function: Function) -> Function:
         @wraps(function)
         def with_aliases(*args: Any, **named: Any) -> Any:
             if not named:
@@ -92,18 +89,18 @@ def keywords(renamed: Mapping[str, str]) -> Callable[[_Function], _Function]:
             return function(*args, **named)
 
         vars(with_aliases)["keyword_aliases"] = renamed
-        return cast(_Function, with_aliases)
+        return cast(Function, with_aliases)
 
     return decorate
 
 
-def fields(renamed: Mapping[str, str]) -> Callable[[_Class], _Class]:
+def fields[Class: type](renamed: Mapping[str, str]) -> Callable[[Class], Class]:
     """Return a class decorator that keeps former names of dataclass fields, also as constructor keywords.
 
     A former keyword overrides the current one, because `dataclasses.replace` passes both.
     """
 
-    def decorate(cls: _Class) -> _Class:
+    def decorate(cls: Class) -> Class:
         initialize = vars(cls)["__init__"]
 
         @wraps(initialize)

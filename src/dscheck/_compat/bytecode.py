@@ -14,7 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interpreter import is_bytecode_known
 from dscheck.common.user_frames import nested_codes
 
-_ACCESSES: Final = ("STORE_ATTR", "LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR")
+_ACCESSES: Final = ("STORE_ATTR", "LOAD_ATTR", "LOAD_SUPER_ATTR")
 _SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef, ast.GeneratorExp)
 
 
@@ -47,7 +47,7 @@ def _read_bytecode(code: CodeType, names: Set[str], is_outermost: bool) -> Itera
     # `self.NAME` compiles to an instruction that loads `self`, and then one that accesses the attribute.
     for load, access in pairwise(instructions):
         if access.opname in _ACCESSES and access.argval in names:
-            # Since Python 3.13, one instruction may load two local variables.
+            # One instruction may load two local variables.
             loaded = load.argval[-1:] if isinstance(load.argval, tuple) else (load.argval,)
             is_on_self = is_outermost and loaded == ("self",) and access.opname != "LOAD_SUPER_ATTR"
             yield Access(access.opname == "STORE_ATTR", is_on_self)

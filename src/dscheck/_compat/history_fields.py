@@ -11,9 +11,8 @@ import inspect
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial, wraps
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
-_Class = TypeVar("_Class", bound=type)
 _PRECEDING: Final = {"other_readings": "account", "suspects": "final"}
 """The constructor's parameter before each former field."""
 
@@ -37,7 +36,7 @@ class Suspect:
     """Returns the history in this reading. It is the alternative's `change`, bound to the history."""
 
 
-def keep_former_fields(make_alternative: Callable[..., Any]) -> Callable[[_Class], _Class]:
+def keep_former_fields[Class: type](make_alternative: Callable[..., Any]) -> Callable[[Class], Class]:
     """Return a class decorator that keeps both fields as attributes, and as arguments of the constructor.
 
     `make_alternative` is the constructor of alternatives. The decorator inserts the fields into the signature
@@ -49,7 +48,7 @@ def keep_former_fields(make_alternative: Callable[..., Any]) -> Callable[[_Class
     So the new constructor turns the positional arguments from `other_readings` on into keywords.
     """
 
-    def decorate(cls: _Class) -> _Class:
+    def decorate(cls: Class) -> Class:
         initialize = vars(cls)["__init__"]
         parameters = list(inspect.signature(initialize).parameters.values())
         for name, preceding in _PRECEDING.items():

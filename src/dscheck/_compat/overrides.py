@@ -141,7 +141,7 @@ class _OverrideRule(NamedTuple):
         is_bound = isinstance(member, FunctionType | classmethod)
         try:
             read_signature(getattr(member, "__func__", member)).bind(*range(count if is_bound else count - 1))
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return False
         return True
 

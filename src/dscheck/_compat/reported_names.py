@@ -12,7 +12,7 @@ import re
 import sys
 from collections.abc import Collection, Mapping
 from dataclasses import fields, is_dataclass, replace
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from dscheck._compat.catalogue import (
     RenamedProperty,
@@ -22,8 +22,6 @@ from dscheck._compat.catalogue import (
     list_renamed_methods,
 )
 from dscheck.common.spelling import resolve_name
-
-_Outcome = TypeVar("_Outcome")
 
 _USER_DATA: Final = frozenset(
     {"trace", "lost_trace", "params", "graph", "states", "record", "failure", "condition", "values"}
@@ -53,7 +51,9 @@ def list_former_names(model: type, methods: Collection[str]) -> dict[str, str]:
     return names
 
 
-def report_as_selected(outcome: _Outcome, model: type, reference: str, properties: object = None) -> _Outcome:
+def report_as_selected[Outcome](
+    outcome: Outcome, model: type, reference: str, properties: object = None
+) -> Outcome:
     """Return a result with the former names by which the caller has selected the model and its properties.
 
     `reference` is the text that named the model, such as `bulkhead:LosesAPlace`; empty if there was none.
@@ -66,7 +66,7 @@ def report_as_selected(outcome: _Outcome, model: type, reference: str, propertie
     class_names = list_class_names(model)
     if len(class_names) > 1 and resolve_name(reference.rpartition(":")[2], class_names) == class_names[1]:
         names[model.__name__] = class_names[1]
-    return cast(_Outcome, _rename(outcome, names)) if names else outcome
+    return cast(Outcome, _rename(outcome, names)) if names else outcome
 
 
 def _rename(value: Any, names: Mapping[str, str]) -> Any:

@@ -144,7 +144,7 @@ class LazyGroup(UsageCommand, click.Group):
         """Run the command. An early or late Ctrl-C exits as undecided, not with click's 1 ("violated")."""
         try:
             status = super().main(args, standalone_mode=False, **extra)
-        except (click.Abort, KeyboardInterrupt):
+        except click.Abort, KeyboardInterrupt:
             status = Verdict.UNDECIDED.exit_code
         return sys.exit(status) if standalone_mode else status
 
@@ -203,7 +203,7 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
     except DscheckError as error:
         show([Line("bad", _redact(ctx, line)) for line in error.format_lines()], err=True)
         ctx.exit(Verdict.INVALID.exit_code)
-    except (KeyboardInterrupt, click.Abort):
+    except KeyboardInterrupt, click.Abort:
         show([Line("plain", "interrupted")], err=True)
         ctx.exit(Verdict.UNDECIDED.exit_code)
     except OSError as error:  # a closed pipe while printing the help, or a full disk

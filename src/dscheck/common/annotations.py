@@ -1,8 +1,8 @@
-"""Reads the annotations of a user's code in the same way on every Python, and finds the type behind an alias.
+"""Reads the annotations of a user's code, and finds the type behind an alias.
 
-An annotation may name a class that is defined later, or one that is imported only for type checkers. From
-Python 3.14 on it needs no quotes for that, and `inspect.signature` and `__annotations__` raise NameError. So
-dscheck reads a user's functions and classes only through this module.
+An annotation may name a class that is defined later, or one that is imported only for type checkers. It needs
+no quotes for that, and `inspect.signature` and `__annotations__` then raise NameError. So dscheck reads a
+user's functions and classes only through this module.
 
 >>> unwrap(Final[Annotated[NewType("Ballot", int), "a note"]])
 <class 'int'>
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import inspect
 import sys
+from annotationlib import Format, call_annotate_function, get_annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from types import GenericAlias, SimpleNamespace, UnionType
@@ -30,30 +31,21 @@ from typing import (
     get_type_hints,
 )
 
-if sys.version_info >= (3, 14):
-    from annotationlib import Format, call_annotate_function, get_annotations
 
-    def read_signature(function: Callable[..., Any]) -> inspect.Signature:
-        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+def read_signature(function: Callable[..., Any]) -> inspect.Signature:
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
-    def read_annotations(definition: Any) -> Mapping[str, Any]:
-        """Return the own annotations of a class or function, each of which still needs `evaluate`."""
-        if not isinstance(definition, type) or getattr(definition, "__annotate__", None) is None:
-            return get_annotations(definition, format=Format.FORWARDREF)
-        # `get_annotations` would cache the result in the class. When a notebook's cell runs again, the name
-        # of a class that is being created still means the old class.
-        with suppress(Exception):
-            return definition.__annotate__(Format.VALUE)
-        return call_annotate_function(definition.__annotate__, Format.FORWARDREF, owner=definition)
 
-else:
-
-    def read_signature(function: Callable[..., Any]) -> inspect.Signature:
-        return inspect.signature(function)
-
-    def read_annotations(definition: Any) -> Mapping[str, Any]:
-        """Return the own annotations of a class or function, each of which still needs `evaluate`."""
-        return inspect.get_annotations(definition)
+def read_annotations(definition: Any) -> Mapping[str, Any]:
+    """Return the own annotations of a class or function, each of which still needs `evaluate`."""
+    annotate = getattr(definition, "__annotate__", None) if isinstance(definition, type) else None
+    if annotate is None:
+        return get_annotations(definition, format=Format.FORWARDREF)
+    # `get_annotations` would cache the result in the class. When a notebook's cell runs again, the name
+    # of a class that is being created still means the old class.
+    with suppress(Exception):
+        return annotate(Format.VALUE)  # type: ignore[no-any-return]
+    return call_annotate_function(annotate, Format.FORWARDREF, owner=definition)
 
 
 def list_attributes(cls: type) -> list[tuple[str, Any]]:

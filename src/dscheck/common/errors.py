@@ -87,7 +87,7 @@ def call_model_method(method: Callable[..., object], *args: object) -> object:
     token = _raised.set(recorded)
     try:
         result = method(*args)
-    except (ModelError, KeyboardInterrupt):
+    except ModelError, KeyboardInterrupt:
         raise
     except BaseException as raised:
         recorded.append(raised)
@@ -107,7 +107,7 @@ def user_code(name: object) -> Iterator[None]:
     """
     try:
         yield
-    except (KeyboardInterrupt, ControlFlow):
+    except KeyboardInterrupt, ControlFlow:
         raise
     except BaseException as raised:
         if isinstance(raised, Exception) and not isinstance(raised, StopIteration):

@@ -13,18 +13,16 @@ import ast
 from collections.abc import Callable, Mapping
 from copy import copy
 from types import CodeType, EllipsisType, FunctionType, NoneType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck.common.syntax import Function, compile_module, get_future_flags
-
-N = TypeVar("N", bound=ast.AST)
 
 _LITERALS: Final = frozenset((NoneType, EllipsisType, bool, int, float, complex, str, bytes))
 _PLACEHOLDER: Final = "<dscheck: constant {}>"
 """A string that stands for an object during compilation."""
 
 
-def map_children(node: N, convert: Callable[[Any], Any]) -> N:
+def map_children[N: ast.AST](node: N, convert: Callable[[Any], Any]) -> N:
     """Return a copy of a node with its children converted. In a list, a child may become a list."""
     new = node.__new__(node.__class__)  # `copy` is slow
     vars(new).update(vars(node))
@@ -67,7 +65,7 @@ def fill_expression(template: str, place: ast.expr, /, **parts: object) -> ast.e
     return statement.value
 
 
-def replace_fields(node: N, **fields: object) -> N:
+def replace_fields[N: ast.AST](node: N, **fields: object) -> N:
     vars(new := copy(node)).update(fields)
     return new
 

@@ -22,7 +22,7 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.fallbacks import add_import_warning
@@ -43,7 +43,6 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Sequence
     from types import ModuleType
 
-T = TypeVar("T")
 
 _ON_DEMAND: Final = (
     "array bisect bz2 concurrent decimal difflib fractions glob graphlib heapq html logging lzma mmap "
@@ -299,7 +298,7 @@ def _forget_modules(folder: Path, kept: Container[str]) -> None:
         sys.modules.pop(name, None)
 
 
-def load_subclass(path: Path, name: str, base: type[T]) -> type[T]:
+def load_subclass[T](path: Path, name: str, base: type[T]) -> type[T]:
     """Import a file and return its subclass of `base` called `name`, or its only one if `name` is empty.
 
     Raises:

@@ -14,12 +14,9 @@ from contextvars import copy_context
 from functools import wraps
 from threading import Thread, current_thread, main_thread
 from types import FrameType
-from typing import Final, ParamSpec, TypeVar
+from typing import Final
 
 from dscheck._engine import KeepInterrupts
-
-_Parameters = ParamSpec("_Parameters")
-_Result = TypeVar("_Result")
 
 _TERMINATING: Final = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
 
@@ -56,7 +53,9 @@ def sigterm_as_interrupt() -> Iterator[None]:
             signal.signal(number, signal.SIG_DFL)
 
 
-def interruptible(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+def interruptible[**Parameters, Result](
+    function: Callable[Parameters, Result],
+) -> Callable[Parameters, Result]:
     """Decorate a function so that Ctrl-C is never lost in it, and leaves no context variable set.
 
     A second Ctrl-C could abort the `finally` block that resets a context variable. So the function runs in a
@@ -64,14 +63,14 @@ def interruptible(function: Callable[_Parameters, _Result]) -> Callable[_Paramet
     """
 
     @wraps(function)
-    def wrapper(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
+    def wrapper(*args: Parameters.args, **kwargs: Parameters.kwargs) -> Result:
         with preserve_interrupts():
             return copy_context().run(function, *args, **kwargs)
 
     return wrapper
 
 
-def reraise_interrupt(run: Callable[[], _Result], was_interrupted: Callable[[_Result], bool]) -> _Result:
+def reraise_interrupt[Result](run: Callable[[], Result], was_interrupted: Callable[[Result], bool]) -> Result:
     """Call `run`, which handles Ctrl-C itself, and raise KeyboardInterrupt afterwards if there was one.
 
     The result does not show every Ctrl-C. For example, one that arrives while the evidence of a violation is

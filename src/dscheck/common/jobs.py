@@ -26,23 +26,20 @@ from multiprocessing.process import BaseProcess
 from pathlib import Path
 from queue import SimpleQueue
 from tempfile import TemporaryDirectory
-from typing import Generic, TypeVar, cast
+from typing import cast
 
 from dscheck.common.cluster import ClusterError
 from dscheck.common.importing import find_top_folder, sibling_modules
 from dscheck.common.parent import exit_with_parent
 
-Job = TypeVar("Job")
-Result = TypeVar("Result")
 
-
-class Pool(ABC, Generic[Job, Result]):
+class Pool[Job, Result](ABC):
     """Applies a function to jobs, at most `size` at a time. A pool is used once."""
 
     def __init__(self, function: Callable[[Job], Result], size: int) -> None:
         self._function, self._size = function, size
 
-    def run(self, jobs: Iterable[Job | None]) -> Generator[Result, None, None]:
+    def run(self, jobs: Iterable[Job | None]) -> Generator[Result]:
         """Yield the results in the order in which the jobs finish. Closing the generator ends all workers.
 
         A job is taken from `jobs` only when a worker is free, so it may depend on earlier results. If
@@ -75,7 +72,7 @@ class Pool(ABC, Generic[Job, Result]):
         """End the workers, including those that are busy."""
 
 
-class ThreadPool(Pool[Job, Result]):
+class ThreadPool[Job, Result](Pool[Job, Result]):
     """A pool of threads. A thread cannot be killed, so `cancel` must make the running jobs return."""
 
     def __init__(self, function: Callable[[Job], Result], size: int, cancel: Callable[[], None]) -> None:
@@ -101,7 +98,7 @@ def can_fork() -> bool:
     return "fork" in multiprocessing.get_all_start_methods() and not multiprocessing.current_process().daemon
 
 
-class ProcessPool(Pool[Job, Result]):
+class ProcessPool[Job, Result](Pool[Job, Result]):
     """A pool of forked processes. They inherit the function and its data; jobs and results are pickled.
 
     Args:
@@ -145,7 +142,7 @@ class ProcessPool(Pool[Job, Result]):
         job = self._running.pop(connection)
         try:
             reply: Result | Exception = connection.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             return self._on_crash(job, self._kill(connection))
         if isinstance(reply, Exception):
             raise reply

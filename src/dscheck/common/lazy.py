@@ -5,20 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, MutableMapping
 from importlib import import_module
 from types import ModuleType
-from typing import Any, TypeVar
-
-_Entry = TypeVar("_Entry")
-
-
-def load_module(name: str) -> ModuleType:
-    """Import a module during a check, where Ctrl-C or a limit may interrupt the import."""
-    try:
-        return import_module(name)
-    except RuntimeError as error:
-        # Python 3.11 wraps whatever is raised in `__set_name__`, while it creates a class.
-        if isinstance(error.__cause__, KeyboardInterrupt | MemoryError):
-            raise error.__cause__ from None
-        raise
+from typing import Any
 
 
 class LazyModule:
@@ -45,11 +32,11 @@ class LazyModule:
         if attribute.startswith("__"):  # `inspect` and `copy` probe any object for such names
             raise AttributeError(attribute)
         if self.__module is None:
-            self.__module = load_module(self.__name)
+            self.__module = import_module(self.__name)
         return getattr(self.__module, attribute)
 
 
-class LazyInstances(MutableMapping[str, _Entry]):
+class LazyInstances[Entry](MutableMapping[str, Entry]):
     """A registry whose entries are written as `module:Class`, and instantiated at their first lookup.
 
     >>> containers = LazyInstances({"queue": "collections:deque"})
@@ -58,18 +45,18 @@ class LazyInstances(MutableMapping[str, _Entry]):
     """
 
     def __init__(self, classes: Mapping[str, str]) -> None:
-        self._entries: dict[str, str | _Entry] = dict(classes)
+        self._entries: dict[str, str | Entry] = dict(classes)
 
-    def __getitem__(self, name: str) -> _Entry:
+    def __getitem__(self, name: str) -> Entry:
         entry = self._entries[name]
         if not isinstance(entry, str):
             return entry
         module, _, class_name = entry.partition(":")
-        instance: _Entry = getattr(load_module(module), class_name)()
+        instance: Entry = getattr(import_module(module), class_name)()
         self._entries[name] = instance
         return instance
 
-    def __setitem__(self, name: str, entry: _Entry) -> None:
+    def __setitem__(self, name: str, entry: Entry) -> None:
         self._entries[name] = entry
 
     def __delitem__(self, name: str) -> None:

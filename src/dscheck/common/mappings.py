@@ -20,14 +20,13 @@ import os
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from pathlib import Path
-from typing import Any, Final, TypeVar, overload
+from typing import Any, Final, overload
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.importing import import_file
 from dscheck.common.packages import expand_dotted_name
 from dscheck.common.spelling import suggest
 
-F = TypeVar("F", bound=Callable[..., Any])
 MappingSource = Callable[..., Any] | str | os.PathLike[str]
 """A mapping, or its file as `FILE` or `FILE:NAME`."""
 Steps = Sequence[tuple[str, Any, Any]]
@@ -125,9 +124,9 @@ class MappingOptions:
 
 
 @overload
-def mapping(function: F, /) -> F: ...
+def mapping[F: Callable[..., Any]](function: F, /) -> F: ...
 @overload
-def mapping(
+def mapping[F: Callable[..., Any]](
     *,
     hidden: Iterable[str] = (),
     complete_sends: bool = False,
@@ -206,7 +205,7 @@ def mapping(
         {name: value for name, value in hints.items() if value is not None},
     )
 
-    def mark(marked: F) -> F:
+    def mark[F: Callable[..., Any]](marked: F) -> F:
         setattr(marked, _OPTIONS, options)
         return marked
 

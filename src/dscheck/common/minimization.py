@@ -16,21 +16,18 @@ The failure must be monotone: every superset of a failing set fails.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
-
-_Element = TypeVar("_Element")
 
 
-def minimize(
-    fails: Callable[[Sequence[_Element]], bool | None], candidates: Sequence[_Element]
-) -> tuple[list[_Element], bool]:
+def minimize[Element](
+    fails: Callable[[Sequence[Element]], bool | None], candidates: Sequence[Element]
+) -> tuple[list[Element], bool]:
     """Return a failing subset of `candidates`, and whether it is certainly minimal.
 
     Args:
         fails: tests a subset. None means undecided, such as after a timeout, and counts as not failing.
         candidates: a non-empty failing set, with the elements most likely to be needed first.
     """
-    kept: list[_Element] = []
+    kept: list[Element] = []
     rest = list(candidates)
     is_minimal = True
     while True:
@@ -47,8 +44,8 @@ def minimize(
         rest = rest[: length - 1]
 
 
-def _find_shortest_prefix(
-    fails: Callable[[Sequence[_Element]], bool | None], kept: Sequence[_Element], rest: Sequence[_Element]
+def _find_shortest_prefix[Element](
+    fails: Callable[[Sequence[Element]], bool | None], kept: Sequence[Element], rest: Sequence[Element]
 ) -> tuple[int, bool]:
     """Return how much of `rest` must be added to `kept` to fail, and whether every test was decided."""
     # A prefix of length `high` is known to fail, and one of length `low` was not seen to.

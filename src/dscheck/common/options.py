@@ -12,14 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import fields
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, get_args
 
 from dscheck.common.formatting import join_with_or
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
-
-_Request = TypeVar("_Request", bound="DataclassInstance")
 
 
 class OptionError(ValueError):
@@ -65,7 +63,9 @@ class Option(NamedTuple):
         return self._replace(help=f"{self.help} {remark}".rstrip(), **changes)
 
 
-def from_arguments(request_type: type[_Request], arguments: Mapping[str, Any], **overrides: Any) -> _Request:
+def from_arguments[Request: DataclassInstance](
+    request_type: type[Request], arguments: Mapping[str, Any], **overrides: Any
+) -> Request:
     """Create a request from the arguments that are named like its fields. Other arguments are ignored."""
     values = {field.name: arguments[field.name] for field in fields(request_type) if field.name in arguments}
     return request_type(**values | overrides)

@@ -1,7 +1,7 @@
 """Observes the calls in a block through Python's profile hook, which a profiler may be using already.
 
-A thread has one hook. A profiler that is a Python callable still gets all events. cProfile, up to Python
-3.11, is suspended for the block; later versions of it do not use the hook.
+A thread has one hook. A profiler that is a Python callable still gets all events. cProfile does not use the
+hook.
 """
 
 from __future__ import annotations
@@ -35,12 +35,6 @@ def observe_calls(hook: Hook) -> Iterator[None]:
             yield
         finally:
             sys.setprofile(previous)
-    elif hasattr(previous, "enable"):
-        sys.setprofile(hook)
-        try:
-            yield
-        finally:
-            previous.enable()
     else:  # a profiler in C that could not be restored
         yield
 

@@ -19,11 +19,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from types import FunctionType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck.common.errors import ModelError
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _ATTRIBUTE: Final = "_dscheck_simplification"
 _PLACEHOLDER: Final = "{self}"
@@ -44,7 +42,9 @@ class Simplification:
         return text.replace(_PLACEHOLDER, subject)
 
 
-def simplification(assumption: str = "", *, remedy: str = "", is_warning: bool = False) -> Callable[[F], F]:
+def simplification[F: Callable[..., Any]](
+    assumption: str = "", *, remedy: str = "", is_warning: bool = False
+) -> Callable[[F], F]:
     """Mark a method of a node that declares where the node is simpler than the system that it stands for.
 
     For example:

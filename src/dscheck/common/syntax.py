@@ -85,7 +85,7 @@ class Source:
         if (flags := get_future_flags(code)) not in self._codes:
             try:
                 self._codes[flags] = set(compile_module(self.tree, "", flags))
-            except (SyntaxError, ValueError, RecursionError):
+            except SyntaxError, ValueError, RecursionError:
                 self._codes[flags] = set()
         return code in self._codes[flags]
 
@@ -111,7 +111,7 @@ def parse_text(text: str | bytes) -> ast.Module | None:
     """Return the syntax tree of a loaded file's text, which must not be changed; None if it is invalid."""
     try:
         return parse_for_editing(text)
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return None
 
 

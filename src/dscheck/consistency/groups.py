@@ -46,7 +46,7 @@ def reduce_groups(extreme: np.ufunc, values: _Numbers, groups: _Numbers, *, at: 
     """
     bounds = np.iinfo(np.int64)
     count = int(max(groups.max(initial=0), at.max(initial=0))) + 1
-    reduced = np.full(count, bounds.max if extreme is np.minimum else bounds.min)
+    reduced: npt.NDArray[np.int64] = np.full(count, bounds.max if extreme is np.minimum else bounds.min)
     extreme.at(reduced, groups, values)
     return reduced[at]
 

@@ -371,5 +371,5 @@ def _is_small(file: Path) -> bool:
 
 def _list_paths(source: object) -> list[Path]:
     """Return the files of a source; none if it is a history or its operations."""
-    items = source if isinstance(source, list | tuple) else [source]
+    items: Sequence[Any] = source if isinstance(source, list | tuple) else [source]
     return list(map(Path, items)) if all(isinstance(item, str | os.PathLike) for item in items) else []

@@ -18,9 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from itertools import permutations
-from typing import Final, TypeVar
-
-_Node = TypeVar("_Node")
+from typing import Final
 
 PARTITIONS: Final[Mapping[str, Callable[[int, int, int], bool]]] = {
     "partition:leader": lambda source, target, size: 0 in (source, target),
@@ -37,7 +35,7 @@ Nodes are numbered from 0, which is the leader.
 """
 
 
-def list_cut_links(partition: str, nodes: Sequence[_Node]) -> list[tuple[_Node, _Node]]:
+def list_cut_links[Node](partition: str, nodes: Sequence[Node]) -> list[tuple[Node, Node]]:
     """Return the links that a partition cuts. `nodes[0]` is the leader."""
     is_cut, links = PARTITIONS[partition], permutations(range(len(nodes)), 2)
     return [(nodes[source], nodes[target]) for source, target in links if is_cut(source, target, len(nodes))]

@@ -159,8 +159,9 @@ class FaultStep:
     def from_json(cls, data: Any) -> FaultStep:
         data = {"trigger_count": 1, **_OMITTED_DEFAULTS, **data}
         require_shape(data, _FAULT_SHAPE, "fault")
-        fields = {name: data[name] for name in _FAULT_SHAPE}
-        return cls(**fields | {"nodes": tuple(data["nodes"])})
+        fields: dict[str, Any] = {name: data[name] for name in _FAULT_SHAPE}
+        fields["nodes"] = tuple(data["nodes"])
+        return cls(**fields)
 
 
 Step = CallStep | FaultStep

@@ -26,11 +26,12 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck.common.lazy import LazyModule, load_module
+from dscheck.common.lazy import LazyModule
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption, advise_draft, advise_draft_instead
@@ -148,7 +149,7 @@ def format_module(name: str) -> ModuleType:
     """Return the module of the named format. Raises WrongOption if there is none."""
     if name not in FORMATS_BY_NAME:
         raise WrongOption(f"there is no format {name!r}", fix=f"the formats are {', '.join(FORMATS_BY_NAME)}")
-    return load_module(FORMATS_BY_NAME[name].module)
+    return import_module(FORMATS_BY_NAME[name].module)
 
 
 def read(

@@ -43,7 +43,7 @@ def group_attempts(
         descending = np.lexsort(sort_keys)[::-1]
         chosen = np.zeros(ids.max(initial=0) + 1, np.int64)
         chosen[ids[descending]] = descending  # the last assignment stays
-        return chosen.take(ids)
+        return chosen.take(ids)  # type: ignore[no-any-return]
 
     outcome_rank = np.select([outcome == OK, outcome == INFO], [0, 1], 2)
     # Among successful attempts, the earliest end sorts first: the call had taken effect by then. Among failed

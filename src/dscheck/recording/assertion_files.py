@@ -96,7 +96,7 @@ class AssertionFiles:
             fcntl.fcntl(descriptor, _F_SETOWN_EX, struct.pack("ii", 0, self._thread.native_id))
             fcntl.fcntl(descriptor, fcntl.F_SETLEASE, fcntl.F_RDLCK)
             self._leases[descriptor] = file
-        except (OSError, AttributeError):  # without leases, the server's processes share this file
+        except OSError, AttributeError:  # without leases, the server's processes share this file
             os.close(descriptor)
         os.chown(file.path, user, -1)
         self._files.append(file)

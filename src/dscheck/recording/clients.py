@@ -111,7 +111,7 @@ class ClientProcesses:
             if process not in self._replies and pipe.poll():
                 try:
                     self._replies[process] = pipe.recv()
-                except (EOFError, OSError):
+                except EOFError, OSError:
                     self._replies[process] = DscheckError(
                         f"process {process.pid} died with its clients; it may have been killed"
                     )

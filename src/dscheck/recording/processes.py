@@ -490,7 +490,7 @@ def run_setup_command(command: Sequence[str | Path], user: str | None = None) ->
 
 
 def call_libc(name: str, *arguments: int) -> None:
-    """Call a Linux libc function that Python 3.11 does not wrap. Raises OSError."""
+    """Call a function of Linux's libc. Raises OSError."""
     if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments):
         number = ctypes.get_errno()
         raise OSError(number, f"{name}: {os.strerror(number)}")

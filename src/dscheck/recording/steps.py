@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck.common.account import Doubt
 from dscheck.common.annotations import read_signature
@@ -32,10 +32,9 @@ from dscheck.recording.systems.system import NoEffect, System
 
 _MARK: Final = "dscheck_step"
 _FAILED_REQUESTS: Final = (ConnectionError, TimeoutError)
-_Method = TypeVar("_Method", bound=Callable[[Any, int], object])
 
 
-def step(method: _Method) -> _Method:
+def step[Method: Callable[[Any, int], object]](method: Method) -> Method:
     """Declare a method of a `System` as a step, which `--fault NAME` runs at random times.
 
     The method gets the index of a node: a random one, the leader for `NAME:leader`, or one after another for

@@ -20,7 +20,7 @@ from asyncio import CancelledError
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from itertools import permutations, product
-from typing import Any, ClassVar, Final, Literal, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 from dscheck import (
     Caller,
@@ -40,7 +40,6 @@ from dscheck import (
 from dscheck.checker.notation.processes.cancellation import is_in_cancelled_request
 from dscheck.checker.notation.variables import unordered
 
-T = TypeVar("T")
 Offsets = tuple[tuple[int, int], ...]
 """Pairs of a partition and an offset."""
 Callback = Callable[["Consumer", list[int]], Any]
@@ -735,6 +734,6 @@ def _drop(tickets: tuple[Ticket, ...], ticket: Ticket) -> tuple[Ticket, ...]:
     return tuple(other for other in tickets if other != ticket)
 
 
-def _pick(options: list[T]) -> T:
+def _pick[T](options: list[T]) -> T:
     """Choose one, or block if there is none. A trace does not show a choice that has only one option."""
     return options[0] if len(options) == 1 else choose(options)

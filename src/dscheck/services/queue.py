@@ -226,7 +226,7 @@ class Queue(Node):
             )
         try:
             yield from method(message)
-        except (TimeoutError, CancelledError):
+        except TimeoutError, CancelledError:
             self._receipts[receipt] = "retired"
             raise
         self._close(receipt)

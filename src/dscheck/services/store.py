@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from copy import deepcopy
 from enum import Enum
-from typing import Any, ClassVar, Concatenate, Final, Literal, NamedTuple, ParamSpec, TypeAlias, TypeVar
+from typing import Any, ClassVar, Concatenate, Final, Literal, NamedTuple
 
 from dscheck import (
     ModelError,
@@ -26,9 +26,6 @@ from dscheck.checker.notation.marks import list_remote_methods
 from dscheck.checker.notation.processes.calls import PendingCall
 from dscheck.checker.notation.variables import unordered
 
-P = ParamSpec("P")
-S = TypeVar("S", bound="Store")
-T = TypeVar("T")
 Pairs = tuple[tuple[str, Any], ...]
 _PRODUCTS: Final = ("etcd", "kubernetes", "redis", "s3")
 _REPLICA_READ: Final = "_dscheck_replica_read"
@@ -49,7 +46,7 @@ class _Snapshot(NamedTuple):
     expiring: tuple[str, ...]
 
 
-Snapshot: TypeAlias = _Snapshot
+Snapshot = _Snapshot
 """The name for other modules. The class keeps its own, which appears in stored traces."""
 
 
@@ -124,7 +121,9 @@ class Store(Node):
     _informers: tuple[Informer, ...] = ()
 
     @staticmethod
-    def replica_read(method: Callable[Concatenate[S, P], T]) -> Callable[Concatenate[S, P], PendingCall[T]]:
+    def replica_read[S: Store, **P, T](
+        method: Callable[Concatenate[S, P], T],
+    ) -> Callable[Concatenate[S, P], PendingCall[T]]:
         """Like `@remote`, for a read. With `stale_reads`, a `get` or `list` in it may be stale."""
         marked = remote(method)
         vars(marked)[_REPLICA_READ] = True

@@ -54,7 +54,7 @@ def parse_envelope(line: bytes, servers: Container[str]) -> Envelope:
     """
     try:
         data = json.loads(line.decode(errors="replace"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         data = None
     if not isinstance(data, dict):
         raise ValueError("is not one JSON object (write one message per line, and logs to standard error)")
@@ -66,5 +66,5 @@ def parse_envelope(line: bytes, servers: Container[str]) -> Envelope:
         raise ValueError('has no object as its "body"')
     try:
         return build_envelope(data["src"], data["dest"], data["body"])
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ValueError("has NaN or an infinite number, or is nested too deeply") from None

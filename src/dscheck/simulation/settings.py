@@ -215,11 +215,11 @@ class Settings:
         require_shape(data, _SETTINGS_SHAPE, "settings")
         if data.get("revision", 1) > REVISION:
             raise StoredFileError(f"settings: revision {data['revision']} is too new, so upgrade dscheck")
-        values = {"revision": 1} | {
-            field.name: data[field.name] for field in fields(cls) if field.name in data
-        }
+        values: dict[str, Any] = {"revision": 1}
+        values |= {field.name: data[field.name] for field in fields(cls) if field.name in data}
         try:
-            return cls(**values | {name: tuple(data.get(name, ())) for name in _LISTS})
+            values |= {name: tuple(data.get(name, ())) for name in _LISTS}
+            return cls(**values)
         except OptionError as error:
             raise StoredFileError(f"settings: {error}") from None
 

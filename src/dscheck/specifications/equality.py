@@ -31,7 +31,7 @@ def same(a: Any, b: Any) -> bool:
 
 def typed_key(value: Any) -> Hashable:
     """Return a key that is equal exactly for values that are the `same`. Dicts get a hashable key too."""
-    cls = type(value)
+    cls: type = type(value)
     if cls is str or value is None:
         return value  # type: ignore[no-any-return]
     if cls is int:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
 from functools import wraps
-from typing import Any, ClassVar, Final, TypeVar, cast
+from typing import Any, ClassVar, Final, cast
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.collection import CollectionSpecification
@@ -145,10 +145,7 @@ class TotalQueue(UnorderedQueue):
     name = "total-queue"
 
 
-_Init = TypeVar("_Init", bound=Callable[..., None])
-
-
-def _accept_positional_order(init: _Init) -> _Init:
+def _accept_positional_order[Init: Callable[..., None]](init: Init) -> Init:
     """Keep `PriorityQueue(False)` working: `largest_first` was the only argument in early releases."""
 
     @wraps(init)
@@ -157,7 +154,7 @@ def _accept_positional_order(init: _Init) -> _Init:
             args = (None, *args)
         init(self, *args, **keywords)
 
-    return cast(_Init, wrapper)
+    return cast(Init, wrapper)
 
 
 class PriorityQueue(CollectionSpecification):

@@ -143,7 +143,7 @@ def _hash_path(path: Path) -> str:
             return os.urandom(8).hex()
         with path.open("rb") as file:
             return file_digest(file, "sha256").hexdigest()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return "unreadable"
 
 

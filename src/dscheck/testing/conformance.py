@@ -145,7 +145,7 @@ def _search_mismatch(walker: ModelWalker, steps: int, compare: Compare) -> Misma
 
     try:
         drive()
-    except (_MismatchFound, Flaky):  # an implementation may fail only intermittently
+    except _MismatchFound, Flaky:  # an implementation may fail only intermittently
         if not mismatches:
             raise
     return mismatches[0] if mismatches else None

@@ -72,14 +72,14 @@ def _prepare_django_guard(request: pytest.FixtureRequest, *, is_stock: bool) -> 
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any]:
     with collect_summaries() as summaries:
         yield
     setattr(item, _COLLECTED, summaries)
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     result = yield
     summary = getattr(getattr(item, "function", None), "dscheck_summary", None)
     summaries = [summary] if isinstance(summary, str) else []

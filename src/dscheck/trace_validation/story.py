@@ -24,7 +24,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Report, Search
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, repeat_precisely, requested_precision
 from dscheck.checker.notation.properties import always
@@ -274,7 +273,7 @@ def _search(
     """Search with every dict in its order of insertion, since "impossible" must not rest on a sample."""
 
     def search(precision: Precision) -> _SearchResult:
-        with setting(requested_precision, precision):
+        with requested_precision.set(precision):
             system = _StorySystem(model, story)
         assert system.surroundings is not None
         with system.surroundings.undoing_on_restart():

@@ -35,7 +35,7 @@ class Stepping(JsonLinesSystem):
         def attempt() -> bool:
             try:
                 replies.append(self.request(node, *words))
-            except (NoEffect, OSError, ValueError):
+            except NoEffect, OSError, ValueError:
                 return False
             return True
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import importlib.util
+import os
 import re
 import subprocess
 import sys
@@ -17,6 +17,7 @@ from support.source_tree import ROOT
 with pytest.MonkeyPatch.context() as patch:
     patch.syspath_prepend(ROOT)
     from benchmarks.simulation.linux.machines import run_on_linux, run_supervised
+    from benchmarks.simulation.linux.suites import find_python_with_tests
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 
@@ -112,8 +113,8 @@ for client in [socket(), socket()]: client.setblocking(False); client.connect_ex
 
 @pytest.mark.slow
 def test_a_sample_of_the_tests_of_cpython_passes() -> None:
-    if not (importlib.util.find_spec("test") and importlib.util.find_spec("test.test_socket")):
-        pytest.skip("this Python lacks its own tests, which Debian packages apart")
+    if not (os.environ.get("DSCHECK_REQUIRE_SYSTEMS") or find_python_with_tests()):
+        pytest.skip("no Python has CPython's own tests")
     if subprocess.run(["sh", "-c", "unshare --map-root-user --net true"], check=False).returncode:
         pytest.skip("there are no user namespaces")
     sample = r"\.(BasicTCPTest|CreateServer\w*|RecvmsgRFC3542AncillaryUDP6Test|ContextManagersTest)\."

@@ -1,8 +1,8 @@
 module shop
 
-go 1.19
+go 1.27
 
 require (
-	github.com/go-sql-driver/mysql v1.7.1
-	github.com/lib/pq v1.10.9
+	github.com/go-sql-driver/mysql v1.11.0
+	github.com/lib/pq v1.12.3
 )

@@ -7,15 +7,12 @@ import gzip
 import io
 import json
 import lzma
-import sys
 import tarfile
 import zipfile
-from importlib import import_module
+from compression import zstd
 from random import Random
 
 import openpyxl
-
-zstd = import_module("compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd")
 
 COMPRESSORS = {"": bytes, ".gz": gzip.compress, ".xz": lambda data: lzma.compress(data, preset=0)}
 COMPRESSORS |= {".bz2": bz2.compress, ".zst": zstd.compress}

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from model_checker.differential.cells import Cell
 
@@ -63,13 +63,11 @@ class Effect(Term):
     """A statement."""
 
 
-T = TypeVar("T", bound=Term)
-
 CONSTRUCTS: dict[type[Term], dict[str, Callable[..., Any]]] = {Number: {}, Truth: {}, Effect: {}}
 """The functions behind the constructs of each kind, by name."""
 
 
-def construct(kind: type[T]) -> Callable[[Callable[..., Any]], Callable[..., T]]:
+def construct[T: Term](kind: type[T]) -> Callable[[Callable[..., Any]], Callable[..., T]]:
     """Return a decorator that registers a construct, and replaces it by a builder of its terms."""
 
     def register(implementation: Callable[..., Any]) -> Callable[..., T]:

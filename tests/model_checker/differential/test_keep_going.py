@@ -7,7 +7,6 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dscheck import Verdict, always, eventually, explore, models, sometimes
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
@@ -24,8 +23,12 @@ pytestmark = pytest.mark.slow
 MUTANTS = [mutant for name in models.names() for mutant in load(name).mutants][::5]
 
 
-@setting(plain_counterexamples, True)
-@setting(are_mistakes_skipped, True)
+@pytest.fixture(autouse=True)
+def _search_as_for_mutants():
+    with plain_counterexamples.set(True), are_mistakes_skipped.set(True):
+        yield
+
+
 def compare(model, **options):
     options["audit"] = "none"
     result = explore(model, keep_going=True, workers=1, **options)

@@ -8,11 +8,11 @@ from textwrap import indent
 import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, explore, follow
-from model_checker.notation.sources import count_states, load, since
+from model_checker.notation.sources import count_states, load
 from support.command import dscheck
 
 FUTURE = "from __future__ import annotations"
-deferred = pytest.mark.parametrize("first_line", [FUTURE, pytest.param("", marks=since(14), id="deferred")])
+deferred = pytest.mark.parametrize("first_line", [FUTURE, pytest.param("", id="deferred")])
 lazy_or_not = pytest.mark.parametrize("first_line", [FUTURE, ""], ids=["future", "plain"])
 
 
@@ -178,7 +178,6 @@ type Pair = Row[Level, bool]
 type Incoming = Same[Ping] | Ping
 """,
         id="type",
-        marks=since(12),
     ),
 ]
 
@@ -232,13 +231,11 @@ class Trees(Model):
 """
 
 
-@since(12)
 def test_a_log_gives_the_values_of_a_recursive_alias() -> None:
     log = [{"action": "put", "tree": [None, [None, None]], "digit": 2, "box": {"item": "1"}}]
     assert follow(load(ALIASED).Trees(), log).verdict is Verdict.HOLDS
 
 
-@since(12)
 def test_an_undefined_name_in_a_needed_alias_is_reported() -> None:
     with pytest.raises(ModelError, match=r"^Trees.unused: the annotation `Broken` names `Missing`"):
         load(ALIASED.replace("var({})", "var(each(0))")).Trees()
@@ -286,7 +283,7 @@ def build():
     [
         ('T = TypeVar("T")', "({}, Generic[T])"),
         ('T = TypeVar("T")', "(Generic[T], {})"),
-        pytest.param("", "[T]({})", marks=since(12)),
+        ("", "[T]({})"),
     ],
 )
 def test_messages_nodes_and_models_can_be_generic(prefix: str, form: str, first_line: str) -> None:

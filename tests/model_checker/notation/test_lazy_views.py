@@ -73,7 +73,7 @@ def iterate(container, start, taken, change):
     change(container)
     try:
         return items + list(iterator)
-    except (RuntimeError, ModelError):
+    except RuntimeError, ModelError:
         return "refused"
 
 

@@ -105,7 +105,7 @@ def outcomes(state: State, network: Network, call: Callable[[], object]) -> Iter
                 call()
         except Disabled:
             pass
-        except (ModelError, KeyboardInterrupt):
+        except ModelError, KeyboardInterrupt:
             raise  # misuse of the notation is not a finding
         except BaseException as error:
             yield Outcome(taken(run), None, error)

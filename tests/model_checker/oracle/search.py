@@ -175,7 +175,7 @@ class Search:
         """Evaluate a predicate; if the model raises, record a finding and return None."""
         try:
             return predicate()
-        except (ModelError, KeyboardInterrupt):
+        except ModelError, KeyboardInterrupt:
             raise
         except BaseException:
             self.add_finding("fault", name, depth)

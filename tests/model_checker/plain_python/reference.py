@@ -296,7 +296,7 @@ class Reference:
             return True  # an object need not equal what its text evaluates to
         try:
             return bool(eval(text, self.names) == choice.value)
-        except (SyntaxError, NameError, TypeError):
+        except SyntaxError, NameError, TypeError:
             return choice.position == position
 
 

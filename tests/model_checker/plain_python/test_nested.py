@@ -31,7 +31,7 @@ def assert_agreement(seed, modes):
         assert summarize(source, direct="on", compile="check") == unsplit
         try:
             comparison = Comparison.of_seed(seed, generate_nested)
-        except (ZeroDivisionError, AssertionError):  # the reference does not catch those of an invariant
+        except ZeroDivisionError, AssertionError:  # the reference does not catch those of an invariant
             assert unsplit[0] in ("fault", "always", "every_step")
             return
         assert [(mode, found) for mode in modes for found in comparison.compare(mode)] == []

@@ -134,7 +134,7 @@ def call(function, names, keyword, flip=False):
             result = function(*arguments.values(), **keywords)
             is_stream = isinstance(result, Stream) and function is iter
             content = list(result) if is_stream else drain(result)
-    except (TypeError, ValueError, AttributeError, LookupError, ArithmeticError, StopIteration):
+    except TypeError, ValueError, AttributeError, LookupError, ArithmeticError, StopIteration:
         return None
     return Trial(names, arguments | keywords, before, result, content, output.getvalue())
 
@@ -231,7 +231,7 @@ def keeps_iterator(function):
     reference = weakref.ref(stream := Stream((1, 2), (3, 4)))
     try:
         result = function(stream)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         result = None
     del stream
     return reference() is not None and result is not None
@@ -276,7 +276,7 @@ def raises_for_scalars(function, trials, behavior):
             numbers = (numbers[0], 400)
         try:
             function(*numbers)
-        except (ArithmeticError, ValueError, TypeError):
+        except ArithmeticError, ValueError, TypeError:
             return True
     return not counts
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from dscheck import Stepper, explore, models, replay
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.values import sort_entries
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.stepping.browser.session import Session
@@ -85,7 +84,7 @@ def test_a_correct_model_shows_no_violation(name):
 @pytest.mark.parametrize("name", models.names())
 def test_the_counterexamples_of_mutants_can_be_followed(name):
     for mutant in load(name).mutants:
-        with setting(plain_counterexamples, True):
+        with plain_counterexamples.set(True):
             result = explore(mutant(**mutant.caught.params), states=5_000, audit="none")
         if result.trace is None:  # too large for this test, or a goal that is never reached
             continue

@@ -25,7 +25,6 @@ from dscheck.checker.mutation.outcome import Mutation
 from dscheck.checker.mutation.source import SourceFile
 from dscheck.checker.mutation.step_code import StepCode
 from dscheck.checker.mutation.switch import Switch
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.direct.hooks import step_wrapper
@@ -133,7 +132,7 @@ class Mutations:
         replacements = dict(self._counting)
         # The switch can distinguish the direct run of a step from that of a property only if the step is
         # wrapped.
-        with ExitStack() as undo, setting(step_wrapper, self._switch.wrap_direct_step):
+        with ExitStack() as undo, step_wrapper.set(self._switch.wrap_direct_step):
             if patch is not None and patch.code is not None:
                 replacements[patch.code] = self._compile(patch.code, patch.edit)
             if patch is not None and patch.variable is not None:

@@ -20,7 +20,7 @@ from dscheck.common.cluster import Cluster, ClusterError
 from dscheck.common.jobs import ProcessPool, Sources, can_fork, temporary_imports
 from dscheck.common.resources import default_memory
 
-Results = Generator[Mutant | None, None, None]
+Results = Generator[Mutant | None]
 """One result for each task, in any order.
 
 It is None if the mutation does not apply, or if the task is limited to some properties and those do not catch

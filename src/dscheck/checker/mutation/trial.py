@@ -25,7 +25,6 @@ from dscheck.checker.mutation.mutations import Mutations, Patch
 from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.bytecode import UnknownOperator
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.counterexample import plain_counterexamples
@@ -68,7 +67,7 @@ class Trial:
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
         # Without a patch, the switch only counts iterations. `is_mutating` keeps one audit on, even
         # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong.
-        with self.mutations.apply(None, None) as switch, setting(is_mutating, True):
+        with self.mutations.apply(None, None) as switch, is_mutating.set(True):
             self.original = original = explore(model, **options, **original_options)
         # States can be compared only at one precision, so the mutants start at that of the original.
         if original.graph and original.graph.system.model.layout.precision != model.layout.precision:
@@ -131,9 +130,9 @@ class Trial:
             ]
         # Only a counterexample's length is needed, and warnings of mistakes are pointless for a mutant.
         with (
-            setting(plain_counterexamples, True),
-            setting(are_mistakes_skipped, True),
-            setting(is_mutating, True),
+            plain_counterexamples.set(True),
+            are_mistakes_skipped.set(True),
+            is_mutating.set(True),
         ):
             try:
                 return explore(self.model, **options)

@@ -61,8 +61,7 @@ Values, and Python's meaning of them:
     stand_ins.py                       finds the variables for which a run needs built-in containers
     type_calls.py                      hides proxies from `type`
 
-members.py, member_code.py, code_names.py, source.py and bytecode.py examine classes and code.
-context.py sets a context variable for a block. Terms:
+members.py, member_code.py, code_names.py, source.py and bytecode.py examine classes and code. Terms:
 
     mark               what a decorator such as @action puts on a method; its *kind* is the decorator's name
     owner              the model or node that has a variable

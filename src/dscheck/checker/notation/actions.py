@@ -12,17 +12,13 @@ The decorators only mark a method; the checker calls it. A failed `require` ends
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Literal, TypeVar, overload
+from typing import Any, Literal, overload
 
 from dscheck.checker.notation.conditions import is_met
 from dscheck.checker.notation.marks import mark
 from dscheck.checker.notation.run import Disabled, current_run, require_run
 from dscheck.checker.notation.values import in_order
 from dscheck.common.errors import ModelError
-
-T = TypeVar("T")
-Step = TypeVar("Step", bound=Callable[..., None])
-
 
 Fair = Literal["weak", "strong"] | bool
 """Fairness of a step: "weak" or True (it is taken if it stays enabled), "strong" (it is taken if it is
@@ -31,9 +27,9 @@ enabled infinitely often), or False (it need never be taken).
 
 
 @overload
-def action(function: Step) -> Step: ...
+def action[Step: Callable[..., None]](function: Step) -> Step: ...
 @overload
-def action(*, fair: Fair) -> Callable[[Step], Step]: ...
+def action[Step: Callable[..., None]](*, fair: Fair) -> Callable[[Step], Step]: ...
 def action(function: Any = None, *, fair: Fair = True) -> Any:
     """Mark a method as an action: an atomic step that may be taken whenever its guards hold.
 
@@ -50,9 +46,9 @@ def action(function: Any = None, *, fair: Fair = True) -> Any:
 
 
 @overload
-def receive(function: Step) -> Step: ...
+def receive[Step: Callable[..., None]](function: Step) -> Step: ...
 @overload
-def receive(*, fair: Fair) -> Callable[[Step], Step]: ...
+def receive[Step: Callable[..., None]](*, fair: Fair) -> Callable[[Step], Step]: ...
 def receive(function: Any = None, *, fair: Fair = True) -> Any:
     """Mark a method as a message handler: ``def on_vote(self, s: Server, m: Vote)``.
 
@@ -93,7 +89,7 @@ def require(condition: object) -> None:
         raise Disabled
 
 
-def choose(options: Iterable[T]) -> T:
+def choose[T](options: Iterable[T]) -> T:
     """Return one of `options` nondeterministically; the checker explores every option.
 
     Without any option, the step is disabled.

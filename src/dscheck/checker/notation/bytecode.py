@@ -21,13 +21,12 @@ from collections.abc import Callable, Hashable, Iterator
 from functools import lru_cache, wraps
 from itertools import pairwise
 from types import CodeType, FrameType
-from typing import Final, Literal, NamedTuple, TypeVar
+from typing import Final, Literal, NamedTuple
 
 from dscheck.common.errors import ModelError
 from dscheck.common.interpreter import is_bytecode_known
 from dscheck.common.user_frames import nested_codes
 
-T = TypeVar("T")
 Span = tuple[int | None, ...]
 """The first and last line, and the first and last column, of an expression."""
 
@@ -38,7 +37,7 @@ _COMPREHENSION_PROLOGUE: Final = frozenset(
 _MAX_REMEMBERED: Final = 10_000
 _MAX_IMPORT_LEVEL: Final = 4
 """The most dots that a relative import is taken to have, if the bytecode is not known."""
-_ATTRIBUTE_OPCODES: Final = ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR")
+_ATTRIBUTE_OPCODES: Final = ("LOAD_ATTR", "STORE_ATTR")
 _BINDING_OPCODES: Final = {
     "global": "STORE_GLOBAL",
     "nonlocal": "STORE_DEREF",
@@ -66,7 +65,7 @@ def _iter_having(code: CodeType, opname: str) -> Iterator[list[dis.Instruction]]
 # -- running frames
 
 
-def once_per_instruction(function: Callable[[FrameType], T]) -> Callable[[FrameType], T]:
+def once_per_instruction[T](function: Callable[[FrameType], T]) -> Callable[[FrameType], T]:
     """Cache a function whose result depends only on the instruction that a frame is executing."""
     answers: dict[tuple[int, int], tuple[T, CodeType]] = {}  # holding the code keeps its id valid
 
@@ -167,7 +166,7 @@ def is_augmented_assignment(frame: FrameType) -> bool:
 # -- what a function, with the functions in it, may do
 
 
-def once_per_code(function: Callable[[CodeType], T]) -> Callable[[CodeType], T]:
+def once_per_code[T](function: Callable[[CodeType], T]) -> Callable[[CodeType], T]:
     """Cache a function by the identity of a code object, whose hash is slow."""
     answers: dict[int, tuple[T, CodeType]] = {}  # holding the code keeps its id valid
 
@@ -264,7 +263,7 @@ def _read_passed_paths(code: CodeType) -> set[str]:
             passed.add(path)
             path = ""
             if "LOAD_" in one.opname and "CONST" not in one.opname:
-                # Since Python 3.13, one instruction can load two locals.
+                # One instruction can load two locals.
                 *earlier, path = one.argval if type(one.argval) is tuple else [str(one.argval)]
                 passed.update(earlier)
     return passed
@@ -290,7 +289,7 @@ def may_use_is(code: CodeType) -> bool:
     """
     if not is_bytecode_known():
         return True
-    # Since Python 3.14, the compiler itself tests whether a name such as `any` is the built-in function.
+    # The compiler itself tests whether a name such as `any` is the built-in function.
     return any(
         test.opname == "IS_OP" and (first.opname, second.opname) != ("COPY", "LOAD_COMMON_CONSTANT")
         for steps in _iter_having(code, "IS_OP")
@@ -311,7 +310,7 @@ def may_call_type(code: CodeType) -> bool:
         for index, one in enumerate(steps):
             if one.opname in ("LOAD_GLOBAL", "LOAD_NAME") and one.argval == "type":
                 match steps[index + 1 : index + 3]:
-                    case [argument, call] if argument.argval == "self" and call.opname in ("PRECALL", "CALL"):
+                    case [argument, call] if argument.argval == "self" and call.opname == "CALL":
                         continue
                 return True
     return False
@@ -328,11 +327,7 @@ def may_need_builtin_classes(code: CodeType) -> bool:
     classes = ("list", "dict", "set", "deque")
     return any(
         (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
-        or (
-            step.argval in classes
-            and after.opname in ("LOAD_ATTR", "LOAD_METHOD")
-            and after.argval != "fromkeys"
-        )
+        or (step.argval in classes and after.opname == "LOAD_ATTR" and after.argval != "fromkeys")
         for nested in nested_codes(code)
         if _has_any_name(nested, {"vars", *classes})  # decoding is slow
         for step, after in pairwise(_list_instructions(nested))
@@ -401,7 +396,7 @@ def outline_code(code: CodeType) -> object:
         if not is_bytecode_known():
             outline.append((nested.co_names, nested.co_freevars, integers, nested.co_code))
             continue
-        # Since Python 3.14, some integers are arguments of instructions, and not constants.
+        # Some integers are arguments of instructions, and not constants.
         inline = ("LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
         arguments = [one.argrepr or one.arg for one in _list_instructions(nested) if one.opname in inline]
         outline.append((nested.co_names, nested.co_freevars, integers, arguments))

@@ -166,7 +166,7 @@ class Counter(NotAValue):
         return self != 0
 
     __int__ = __index__ = _as_int(int)
-    __float__, __hash__, __format__ = map(_as_int, (float, hash, format))
+    __float__, __hash__, __format__ = _as_int(float), _as_int(hash), _as_int(format)
     __neg__, __pos__, __abs__ = map(_as_int, (operator.neg, operator.pos, abs))
     __invert__, __round__ = map(_as_int, (operator.invert, round))
     __mul__, __truediv__, __floordiv__ = map(_as_int, (operator.mul, operator.truediv, operator.floordiv))

@@ -122,7 +122,7 @@ def _parse(method: CodeType) -> tuple[list[ast.AST], int]:
     try:
         lines, first_line = inspect.getsourcelines(method)
         return list(ast.walk(ast.parse(textwrap.dedent("".join(lines))))), first_line
-    except (OSError, SyntaxError):
+    except OSError, SyntaxError:
         return [], 0
 
 

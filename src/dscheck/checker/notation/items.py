@@ -68,7 +68,7 @@ EMPTY = Items(())
 
 
 class Slice(NamedTuple):
-    """A hashable slice; `slice` itself is unhashable before Python 3.12."""
+    """The bounds of a slice, as a value."""
 
     start: Any
     stop: Any
@@ -78,7 +78,7 @@ class Slice(NamedTuple):
 class Raised(NamedTuple):
     """An exception that a list method raised, as a value."""
 
-    error: type[Exception]
+    error: type
     arguments: tuple[Hashable, ...]
 
 

@@ -8,8 +8,7 @@ Equal dicts are one state. So a method finds the keys in an order that stands fo
 That gives Python's result unless the method depends on the order. To find out, the audit
 (rules/audits/dict_order.py) repeats its runs under a `Variation`, which selects other orders:
 
->>> from dscheck.checker.notation.context import setting
->>> with setting(current_variation, Variation({"waiting": 1})) as variation:
+>>> with current_variation.set(variation := Variation({"waiting": 1})):
 ...     variation.permute(["a", "b", "c"], "waiting", "Queue.waiting")
 ['c', 'b', 'a']
 """
@@ -26,7 +25,7 @@ from itertools import chain, combinations, islice, pairwise, product
 from math import factorial
 from random import Random
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import encode_key, list_containers
 from dscheck.checker.notation.codec import WatchedDict, pack_whole
@@ -37,7 +36,6 @@ if TYPE_CHECKING:
     from dscheck._engine import Heap, Packed
     from dscheck.checker.notation.singleton_watch import Candidate
 
-T = TypeVar("T")
 Keys = tuple[Hashable, ...]
 """The identities of a dict's keys, in order."""
 
@@ -272,7 +270,7 @@ class Variation:
         reordered, moved = orders.reorder(packed, tuple(selected.items()))
         return reordered, {moved[position]: one for position, one in watched.items()}
 
-    def permute(self, keys: Sequence[T], where: Hashable, label: HolderName) -> list[T]:
+    def permute[T](self, keys: Sequence[T], where: Hashable, label: HolderName) -> list[T]:
         """Return the keys in the selected order. The most telling ones come first: reversed, and rotated."""
         count = len(keys) if len(keys) < 3 else factorial(min(len(keys), _MAX_PERMUTED)) + 1
         index, rest = self.pick(where, label, count), list(keys)

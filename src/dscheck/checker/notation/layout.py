@@ -22,7 +22,7 @@ from dataclasses import replace
 from functools import cached_property
 from operator import attrgetter
 from threading import RLock
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, NamedTuple, get_args
 
 from dscheck._engine import Packed, Sharing
 from dscheck.checker.notation import values
@@ -69,8 +69,6 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
-
-N = TypeVar("N", bound=Node)
 
 
 class InitialState(NamedTuple):
@@ -166,7 +164,8 @@ class Layout:
                 if type(value) in values.SCALARS:
                     continue
                 # Thousands of initial lists and entries are mostly combinations of a few items.
-                for one in value if type(value) in (Items, tuple) else (value,):
+                items: Any = value if type(value) in (Items, tuple) else (value,)
+                for one in items:
                     distinct[one if type(one) is Packed else id(one)] = one
         keys = [place.key for place in self._places.values()]
         classes = sorted(self.singletons.classes, key=attrgetter("__name__"))
@@ -179,7 +178,7 @@ class Layout:
             return False
         return any(start.values.get(budget, self.default(budget)) > 0 for start in self.starts)
 
-    def all(self, node_class: type[N]) -> list[N]:
+    def all[N: Node](self, node_class: type[N]) -> list[N]:
         return [node for node in self.nodes if isinstance(node, node_class)]
 
     def check_present(self, node: Node) -> None:

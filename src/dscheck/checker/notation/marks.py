@@ -18,7 +18,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mappin
 from dataclasses import dataclass
 from linecache import getline
 from types import FrameType, FunctionType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
 from dscheck.checker.notation.codec import unpack
@@ -30,7 +30,6 @@ from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
 from dscheck.common.formatting import with_article
 
-F = TypeVar("F", bound=Callable[..., Any])
 MARKED: Final = "__dscheck_marked__"
 """The class attribute that lists the marked functions which the class has lost, each with what replaced it.
 
@@ -145,7 +144,7 @@ def check_returns_none(method: object, result: object) -> None:
     )
 
 
-def mark(function: F, kind: str, **options: Any) -> F:
+def mark[F: Callable[..., Any]](function: F, kind: str, **options: Any) -> F:
     decorator = options.get("decorator", kind)
     if not inspect.isfunction(function):
         raise ModelError(

@@ -7,11 +7,9 @@ first, so it must be the same in every process.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 from dscheck._compat.catalogue import iter_own_members
-
-T = TypeVar("T")
 
 
 class _Absent:
@@ -36,7 +34,7 @@ def list_members(cls: type) -> list[tuple[type, str, Any]]:
     return members
 
 
-def with_subclasses(roots: Iterable[type[T]]) -> list[type[T]]:
+def with_subclasses[T](roots: Iterable[type[T]]) -> list[type[T]]:
     """Return the classes and all their subclasses, each once, in breadth-first order."""
     classes = list(dict.fromkeys(roots))
     seen = set(classes)

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sized
 from contextlib import suppress
 from itertools import combinations
-from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, cast
 
 from dscheck._compat.restored_names import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.setup import SetupRun
 
-N = TypeVar("N", bound=Node)
-Msg = TypeVar("Msg", bound=Message)
 
 _MAX_NODES = 10_000
 """More nodes could not be searched, and creating them would outlast any time limit."""
@@ -161,7 +159,7 @@ class Model(VariableOwner):
         """Whether `setup` is running."""
         return self._setup_run is not None
 
-    def make(self, kind: type[N], count: int, prefix: str) -> list[N]:
+    def make[N: Node](self, kind: type[N], count: int, prefix: str) -> list[N]:
         """Create nodes, in `setup`: ``self.servers = self.make(Server, 3, "s")``.
 
         Args:
@@ -214,13 +212,13 @@ class Model(VariableOwner):
 
     # -- in actions and properties
 
-    def all(self, kind: type[N]) -> list[N]:
+    def all[N: Node](self, kind: type[N]) -> list[N]:
         """Return the nodes of the class `kind` and its subclasses, in order of creation."""
         nodes = self.layout.nodes if self._setup_run is None else self._setup_run.nodes
         kind = strip_arguments(kind)
         return [node for node in nodes if isinstance(node, kind)]
 
-    def pairs(self, kind: type[N]) -> list[tuple[N, N]]:
+    def pairs[N: Node](self, kind: type[N]) -> list[tuple[N, N]]:
         """Return every unordered pair of distinct nodes of the class `kind`."""
         return list(combinations(self.all(kind), 2))
 
@@ -228,7 +226,7 @@ class Model(VariableOwner):
         """Return whether `len(some)` exceeds half the number of nodes of the class `kind`."""
         return 2 * len(some) > len(self.all(kind))
 
-    def in_flight(self, kind: type[Msg] | None = None, /, **wanted: Hashable) -> Set[Msg]:
+    def in_flight[Msg: Message](self, kind: type[Msg] | None = None, /, **wanted: Hashable) -> Set[Msg]:
         """Return a read-only set of the messages in the network: ``self.in_flight(Vote, dst=s, term=2)``.
 
         Args:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, Flag
 from types import NoneType
-from typing import Any, Literal, TypeVar, cast, get_args, get_origin
+from typing import Any, Literal, cast, get_args, get_origin
 
 from dscheck.checker.notation.annotations import resolve_variable
 from dscheck.checker.notation.members import list_members
@@ -17,8 +17,6 @@ from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 from dscheck.common.spelling import similar_names
 from dscheck.common.user_frames import nested_codes
-
-T = TypeVar("T", int, bool, str)
 
 FAULTS = {
     "crash": "how many times a node may crash",
@@ -77,7 +75,9 @@ class FaultBudget(Variable):
         self.param.name = name
 
 
-def param(default: T, help: str = "", *, least: T | None = None, most: T | None = None) -> T:
+def param[T: (int, bool, str)](
+    default: T, help: str = "", *, least: T | None = None, most: T | None = None
+) -> T:
     """Declare a model parameter: ``nodes: int = param(3, "servers")`` becomes the option ``--nodes``.
 
     Args:
@@ -151,7 +151,7 @@ def list_annotated_values(cls: type, name: str, kind: type) -> list[Any]:
     return values
 
 
-def list_choices(cls: type, name: str, default: T) -> list[T]:
+def list_choices[T: (int, bool, str)](cls: type, name: str, default: T) -> list[T]:
     """Return the values that a parameter should have; none if its annotation sets no such limit.
 
     An annotation that excludes the default sets none, since a subclass may have added values on purpose. A

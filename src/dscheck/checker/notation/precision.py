@@ -25,15 +25,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from operator import or_
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, NewType, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NewType
 
-from dscheck.checker.notation.context import setting
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
-T = TypeVar("T")
 
 HolderName = NewType("HolderName", str)
 """A variable with its owner's class, such as ``Server.log``, or a message class, such as ``Vote``.
@@ -154,7 +152,7 @@ def raise_precision(current: Precision, error: NeedsPrecision) -> Precision:
     return precision
 
 
-def repeat_precisely(function: Callable[[Precision], T], precision: Precision) -> T:
+def repeat_precisely[T](function: Callable[[Precision], T], precision: Precision) -> T:
     """Call a function with a precision, and again with a higher one whenever it needs that."""
     while True:
         try:
@@ -167,11 +165,11 @@ def with_precision(model: Model, precision: Precision) -> Model:
     """Return an instance of the same model, with the same parameters, that has at least this precision."""
     if (precision := precision.join(model.layout.precision)) == model.layout.precision:
         return model
-    with setting(requested_precision, precision):
+    with requested_precision.set(precision):
         return type(model)(**model.params)
 
 
-def call_precisely(function: Callable[[Model], T], model: Model) -> T:
+def call_precisely[T](function: Callable[[Model], T], model: Model) -> T:
     """Call a function with the model, and again with a more precise instance whenever it needs one."""
     return repeat_precisely(
         lambda precision: function(with_precision(model, precision)), model.layout.precision

@@ -14,10 +14,10 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
+from importlib import import_module
 from typing import Any, ClassVar, Final, Self, TypeGuard
 
 from dscheck.checker.notation.nodes import Node
-from dscheck.common.lazy import load_module
 
 _HOOK: Final = "_dscheck_presentation"
 
@@ -52,7 +52,7 @@ def is_service(value: object) -> TypeGuard[Node]:
 
 def load_presentation(service: type[Node]) -> type[Presentation]:
     module, _, name = getattr(service, _HOOK).partition(":")
-    cls: type[Presentation] = getattr(load_module(module), name)
+    cls: type[Presentation] = getattr(import_module(module), name)
     return cls
 
 

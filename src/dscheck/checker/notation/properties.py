@@ -20,7 +20,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from inspect import isfunction, unwrap
-from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeAlias, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, overload
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
 from dscheck._compat.translation import translate_name
@@ -40,15 +40,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
     from dscheck.specifications.specification import Specification
 
-T = TypeVar("T")
-Property = TypeVar("Property", bound=Callable[..., bool])
-Method = TypeVar("Method", bound=Callable[Concatenate[Any, ...], bool])
-"""The method of a property. It takes at least `self`, whereas a condition of a formula takes nothing."""
-Response = TypeVar("Response", bound=Callable[..., tuple[bool, bool]])
-Temporal = TypeVar("Temporal", bound=Callable[..., Formula | bool])
-Abstraction = TypeVar("Abstraction", bound=Callable[..., None])
-Operations = TypeVar("Operations", bound=Callable[..., None])
-M = TypeVar("M", bound="Model")
 Params = Mapping[str, Any]
 
 MONITORED = ("linearizable", "sequentially_consistent")
@@ -82,7 +73,7 @@ def _is_operand(value: Any) -> bool:
     return run is not None and not (callable(value) and needs_arguments(value))
 
 
-def temporal(function: Temporal) -> Temporal:
+def temporal[Temporal: Callable[..., Formula | bool]](function: Temporal) -> Temporal:
     """Mark a property whose method returns a formula of linear temporal logic, for every fair run.
 
     The method runs once for each combination of its arguments, and reads variables only inside lambdas:
@@ -91,8 +82,9 @@ def temporal(function: Temporal) -> Temporal:
     return mark(function, TEMPORAL)
 
 
+# A property's method takes at least `self`, whereas a condition of a formula takes nothing.
 @overload
-def always(function: Method) -> Method: ...
+def always[Method: Callable[Concatenate[Any, ...], bool]](function: Method) -> Method: ...
 @overload
 def always(function: Operand) -> Formula: ...
 def always(function: Any) -> Any:
@@ -108,7 +100,7 @@ def always(function: Any) -> Any:
     return mark(function, "always")
 
 
-def every_step(function: Property) -> Property:
+def every_step[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark a step property: it must return True for every transition, for all its arguments.
 
     The method reads the state after the step, and with `before` the state before it.
@@ -116,7 +108,7 @@ def every_step(function: Property) -> Property:
     return mark(function, "every_step")
 
 
-def before(look: Callable[[], T]) -> T:
+def before[T](look: Callable[[], T]) -> T:
     """Evaluate a function in the state before the step, in an @every_step method: ``before(lambda: s.term)``.
 
     Args:
@@ -137,7 +129,7 @@ def before(look: Callable[[], T]) -> T:
     return result
 
 
-def lemma(function: Property) -> Property:
+def lemma[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark an auxiliary invariant that strengthens the induction hypothesis.
 
     `prove` assumes and proves all lemmas. `explore` checks one only if it is selected by name.
@@ -145,23 +137,23 @@ def lemma(function: Property) -> Property:
     return mark(function, "lemma")
 
 
-def sometimes(function: Property) -> Property:
+def sometimes[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark a reachability goal: it must return True in some reachable state, for some arguments."""
     return mark(function, "sometimes")
 
 
-def counted(function: Property) -> Property:
+def counted[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark a predicate to count: the search reports in how many states it holds for some arguments."""
     return mark(function, COUNTED)
 
 
-def recoverable(function: Property) -> Property:
+def recoverable[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark a goal that must stay reachable from every reachable state. (CTL: AG EF.)"""
     return mark(function, "recoverable")
 
 
 @overload
-def eventually(function: Method) -> Method: ...
+def eventually[Method: Callable[Concatenate[Any, ...], bool]](function: Method) -> Method: ...
 @overload
 def eventually(function: Operand) -> Formula: ...
 def eventually(function: Any) -> Any:
@@ -175,7 +167,7 @@ def eventually(function: Any) -> Any:
 
 
 @overload
-def leads_to(function: Response) -> Response: ...
+def leads_to[Response: Callable[..., tuple[bool, bool]]](function: Response) -> Response: ...
 @overload
 def leads_to(function: Operand, goal: Operand) -> Formula: ...
 def leads_to(function: Any, goal: Any = None) -> Any:
@@ -192,7 +184,7 @@ def leads_to(function: Any, goal: Any = None) -> Any:
 
 
 @overload
-def always_eventually(function: Method) -> Method: ...
+def always_eventually[Method: Callable[Concatenate[Any, ...], bool]](function: Method) -> Method: ...
 @overload
 def always_eventually(function: Operand) -> Formula: ...
 def always_eventually(function: Any) -> Any:
@@ -206,7 +198,7 @@ def always_eventually(function: Any) -> Any:
 
 
 @overload
-def eventually_always(function: Method) -> Method: ...
+def eventually_always[Method: Callable[Concatenate[Any, ...], bool]](function: Method) -> Method: ...
 @overload
 def eventually_always(function: Operand) -> Formula: ...
 def eventually_always(function: Any) -> Any:
@@ -219,12 +211,12 @@ def eventually_always(function: Any) -> Any:
     return mark(function, "eventually_always")
 
 
-def bound(function: Property) -> Property:
+def bound[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark a state constraint: a state is expanded only if this method returns True for all its arguments."""
     return mark(function, "bound")
 
 
-def ends(function: Property) -> Property:
+def ends[Property: Callable[..., bool]](function: Property) -> Property:
     """Mark valid terminal states.
 
     A state without an enabled action is a deadlock unless this method returns True for all its arguments.
@@ -232,7 +224,9 @@ def ends(function: Property) -> Property:
     return mark(function, "ends")
 
 
-def refines(spec: Callable[[Any], Model]) -> Callable[[Abstraction], Abstraction]:
+def refines[Abstraction: Callable[..., None]](
+    spec: Callable[[Any], Model],
+) -> Callable[[Abstraction], Abstraction]:
     """Mark a refinement mapping: every step must map to a step of the abstract model, or to stuttering.
 
     The method's first parameter after `self` is the abstract model, whose variables it assigns. It is called
@@ -245,11 +239,11 @@ def refines(spec: Callable[[Any], Model]) -> Callable[[Abstraction], Abstraction
     return partial(mark, kind="refines", spec=spec)
 
 
-Spec: TypeAlias = "Specification | type[Specification] | Callable[[Any], Specification]"
+type Spec = Specification | type[Specification] | Callable[[Any], Specification]
 """A specification, a specification class, or a function from the model to a specification."""
 
 
-def linearizable(spec: Spec) -> Callable[[Operations], Operations]:
+def linearizable[Operations: Callable[..., None]](spec: Spec) -> Callable[[Operations], Operations]:
     """Mark a linearizability property of the operations that `invoke` and `respond` record.
 
     The method supplies only a name and a docstring. If it has a parameter, the property is checked for each
@@ -261,7 +255,9 @@ def linearizable(spec: Spec) -> Callable[[Operations], Operations]:
     return partial(mark, kind="linearizable", spec=spec)
 
 
-def sequentially_consistent(spec: Spec) -> Callable[[Operations], Operations]:
+def sequentially_consistent[Operations: Callable[..., None]](
+    spec: Spec,
+) -> Callable[[Operations], Operations]:
     """Mark a sequential consistency property: the operations have a legal order that keeps each client's.
 
     The method and `spec` are as for `linearizable`.
@@ -289,7 +285,7 @@ def specification_of(declared: Declared, model: Model) -> Specification:
     return specification
 
 
-def mutant(
+def mutant[M: Model](
     of: type[Model],
     breaks: str,
     *,

@@ -22,14 +22,13 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
 from inspect import getattr_static
-from typing import Any, Final, NamedTuple, TypeVar, cast
+from typing import Any, Final, NamedTuple, cast
 
 from dscheck._compat.catalogue import is_in_catalogue
 from dscheck.checker.notation.annotations import copy_local_names
 from dscheck.checker.notation.members import ABSENT
 from dscheck.common.errors import ModelError
 
-_Class = TypeVar("_Class", bound=type)
 _TABLE: Final = "dscheck.models._revisions"
 _REVISION: Final = "__dscheck_revision__"
 _FALLBACK: Final = "__dscheck_fallback__"
@@ -130,7 +129,7 @@ def find_pinned_revision(model: type) -> int | None:
     return revision
 
 
-def at_revision(model: _Class, revision: int) -> _Class:
+def at_revision[Class: type](model: Class, revision: int) -> Class:
     """Return a catalogue model, or a subclass of one, as it is in one revision.
 
     A subclass of the result keeps that revision, in later releases too.
@@ -151,15 +150,15 @@ def at_revision(model: _Class, revision: int) -> _Class:
     former = _undo(model, revision, later)
     if not hasattr(former, _REVISION):  # nothing was undone, but subclasses must still keep the revision
         former = _derive(model, (model,), {_REVISION: revision})
-    return cast(_Class, former)
+    return cast(Class, former)
 
 
-def match_revision(node: _Class, model: type) -> _Class:
+def match_revision[Class: type](node: Class, model: type) -> Class:
     """Return the class of a node, such as a Raft server, as it was in the revision of `model`."""
     revision = getattr(model, _REVISION, None)
     if revision is None or getattr(node, _REVISION, None) == revision:
         return node
-    return cast(_Class, _undo(node, revision, tuple(_list_undone(model))))
+    return cast(Class, _undo(node, revision, tuple(_list_undone(model))))
 
 
 @cache

@@ -20,7 +20,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from contextvars import ContextVar
 from dataclasses import dataclass
 from types import FrameType, MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Heap, InvalidValue, Packed, Sharing, take_encountered
 from dscheck.checker.notation.adapters import outer_exception
@@ -477,8 +477,6 @@ class Run(ABC):
         """Record the invocation or completion of a client operation, without observing anything."""
 
 
-R = TypeVar("R", bound=Run)
-
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
@@ -513,7 +511,7 @@ def require_run(subject: object) -> Run:
     return run
 
 
-class running(Generic[R]):  # noqa: N801 - it is used like a function
+class running[R: Run]:  # noqa: N801 - it is used like a function
     """Make `run` the current run in a `with` block, and commit its assignments at the end.
 
     It is a class because `contextmanager` would take as long as a small action.

@@ -17,11 +17,10 @@ from contextlib import suppress
 from functools import lru_cache
 from inspect import iscoroutinefunction
 from itertools import chain, compress, repeat
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import allow_none_if_annotated, freeze_attributes
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.flat_containers import FlatVariables, NeedsProxies
 from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
@@ -44,7 +43,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
 
-N = TypeVar("N", bound=Node)
 
 _EVENT_LOOP: Final = "dscheck.checker.notation.processes.coroutines.event_loop"
 _RUNS_WITH_PROXIES: Final = 16
@@ -57,7 +55,7 @@ def set_up(model: Model) -> None:
     original_attributes = dict(vars(model))
 
     def attempt(precision: Precision) -> None:
-        with setting(requested_precision, precision):
+        with requested_precision.set(precision):
             _set_up(model, original_attributes)
 
     repeat_precisely(attempt, requested_precision.get().join(_predict_precision(type(model))))
@@ -227,9 +225,9 @@ class _Runner:
                 if (script := run.next_script()) is None:
                     return None
                 run.start(script)
-        except (NeedsPrecision, MemoryError):
+        except NeedsPrecision, MemoryError:
             raise
-        except (Exception, NeedsProxies):
+        except Exception, NeedsProxies:
             return run.script
 
     def _perform(self, run: SetupRun, accept: Callable[[SetupRun], None] | None = None) -> None:
@@ -326,13 +324,13 @@ class SetupRun(Run):
 
     # -- nodes and domains
 
-    def make(self, kind: type[N], count: int, prefix: str) -> list[N]:
+    def make[N: Node](self, kind: type[N], count: int, prefix: str) -> list[N]:
         taken = {node.name for node in self.nodes}
         nodes = [self._make(kind, f"{prefix}{number}", taken) for number in range(1, count + 1)]
         self.nodes += nodes
         return nodes
 
-    def _make(self, kind: type[N], name: str, taken: set[str]) -> N:
+    def _make[N: Node](self, kind: type[N], name: str, taken: set[str]) -> N:
         if name in taken:
             raise ModelError(
                 f"make({kind.__name__}, ...): a node {name} already exists; choose another prefix"

@@ -95,7 +95,7 @@ def describe_outcome(perform: Callable[[], object]) -> tuple[object, object]:
     """Return the result of a run, and a description of its exception. A failed guard gives None for both."""
     try:
         return perform(), None
-    except (NeedsPrecision, KeyboardInterrupt):
+    except NeedsPrecision, KeyboardInterrupt:
         raise
     except ControlFlow:
         return None, None

@@ -27,7 +27,7 @@ from collections.abc import (
 )
 from copy import deepcopy
 from dataclasses import dataclass
-from typing import Any, Final, NoReturn, Protocol, TypeVar, cast
+from typing import Any, Final, NoReturn, Protocol, cast
 
 from dscheck.checker.notation.bytecode import is_starting_loop
 from dscheck.checker.notation.codec import Proxy
@@ -38,8 +38,6 @@ from dscheck.checker.notation.run import Place, Run, current_run, name_holder, r
 from dscheck.checker.notation.values import NotAValue
 from dscheck.common.errors import ModelError
 from dscheck.common.new_builtins import DICT_TYPES
-
-T = TypeVar("T")
 
 DICT_ADVICE: Final = "declare a dict whose keys come and go, var({}) or var({...}, fixed_keys=False)"
 
@@ -54,7 +52,7 @@ class Each(NotAValue):
     value: Any
 
 
-def each(value: T) -> dict[Any, T]:
+def each[T](value: T) -> dict[Any, T]:
     """Declare a table with the same initial `value` for every value of the annotated key type.
 
     ``next: dict[Server, int] = volatile(each(1))`` has an entry for every server.
@@ -274,7 +272,7 @@ class TrackedTable(LazyViews, Proxy, MutableMapping[Any, Any]):
 
     def __iter__(self) -> Iterator[Any]:
         if self.builtin is not None:
-            return iter(self.builtin.container)
+            return iter(self.builtin.container)  # type: ignore[no-any-return]
         run = current_run()
         if run is None:
             return iter(self._declared_keys)

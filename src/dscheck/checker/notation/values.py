@@ -86,13 +86,14 @@ class CachedKey:
 
 def key(value: object) -> Hashable:
     """Return the identity of a value: no model can distinguish two values with equal keys."""
-    cls = type(value)
+    cls: type = type(value)
     if cls in SCALARS:
         return cls, value
     if cls is tuple:
         # This is `map(key, value)`, with the case of scalars inlined for speed.
         parts: Any = value
-        return cls, tuple([(kind, part) if (kind := type(part)) in SCALARS else key(part) for part in parts])
+        keys: list[Any] = [(kind, part) if (kind := type(part)) in SCALARS else key(part) for part in parts]
+        return cls, tuple(keys)
     if cls is Packed or issubclass(cls, Ranked):
         return cls, value
     if cls is frozenset:
@@ -112,7 +113,7 @@ def _key_of_parts(value: object) -> Hashable:
             return Packed, freeze(value)  # a container or an object
         except InvalidValue as error:
             raise ModelError(str(error)) from None
-    attributes = tuple(
+    attributes: tuple[Any, ...] = tuple(
         [
             (name, (kind, part) if (kind := type(part)) in SCALARS else key(part))
             for name, part in info.attributes(value)
@@ -377,7 +378,7 @@ def _inspect_attributes(cls: type) -> TypeInfo:
 def _safe_repr(value: object) -> str:
     try:
         return repr(value)
-    except (KeyboardInterrupt, ControlFlow):
+    except KeyboardInterrupt, ControlFlow:
         raise
     except BaseException as error:
         if isinstance(value, int):  # Python refuses to convert a huge int to decimal

@@ -25,7 +25,7 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Hashable, Iterable, Set
 from copy import copy, deepcopy
-from typing import Any, Final, NamedTuple, NoReturn, TypeVar, cast
+from typing import Any, Final, NamedTuple, NoReturn, cast
 
 from dscheck._engine import Packed, VariableBase, list_containers, list_repeated
 from dscheck.checker.notation import real_objects, values
@@ -51,7 +51,6 @@ from dscheck.common.formatting import with_article
 
 _INITIAL: Final = "initial value of a variable"
 
-T = TypeVar("T")
 
 _OF_EVERY_CLASS = frozenset(
     f"__{name}__"
@@ -60,7 +59,7 @@ _OF_EVERY_CLASS = frozenset(
 """The attributes that Python gives a class with an empty body."""
 
 
-def var(initial: T, *, fixed_keys: bool = True) -> T:
+def var[T](initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a state variable of a model or node: ``term: int = var(0)``. It survives crashes.
 
     Args:
@@ -73,19 +72,19 @@ def var(initial: T, *, fixed_keys: bool = True) -> T:
     return cast(T, _declare(initial, durable=True, fixed_keys=fixed_keys))
 
 
-def durable(initial: T, *, fixed_keys: bool = True) -> T:
+def durable[T](initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a node variable that survives a crash, as if on disk. It takes the arguments of `var`."""
     variable = _declare(initial, durable=True, fixed_keys=fixed_keys)
     variable.is_declared_durable = True
     return cast(T, variable)
 
 
-def volatile(initial: T, *, fixed_keys: bool = True) -> T:
+def volatile[T](initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a node variable that a crash resets, as if in memory. It takes the arguments of `var`."""
     return cast(T, _declare(initial, durable=False, fixed_keys=fixed_keys))
 
 
-def unordered(variable: T, *, counts_order: bool = False) -> T:
+def unordered[T](variable: T, *, counts_order: bool = False) -> T:
     """Mark a dict variable of a service whose code never observes the order of its keys.
 
     No precision records that order, and no audit tries others: ``_sockets = unordered(volatile({}))``.

@@ -15,7 +15,7 @@ from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from traceback import format_exception_only
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed
 from dscheck.checker.notation.codec import pack
@@ -31,12 +31,11 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
 
-View = TypeVar("View", bound=Callable[..., object])
 
 VIEW: Final = "view"
 
 
-def view(function: View) -> View:
+def view[View: Callable[..., object]](function: View) -> View:
     """Mark a method whose value identifies a state, in place of the variables. (TLA+: VIEW.)
 
     Of the states with the same view, a search expands only the first. So they must agree in all properties,
@@ -89,7 +88,8 @@ def evaluate_message_view(model: Model, message: Message) -> Hashable:
     parts = [evaluate_view(declared, model, (unseal(message),)) for declared in methods]
     if not parts:
         return key(message)
-    return None if None in parts else (type(message), message.src, message.dst, *parts)
+    cls: type = type(message)
+    return None if None in parts else (cls, message.src, message.dst, *parts)
 
 
 def _freeze(value: Any) -> Any:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.processes.calls import abandon_requests
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, represent_stored
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.nodes import Node
 
-T = TypeVar("T")
 
 MAX_PARTITIONED_NODES: Final = 24
 """This many nodes have eight million partitions; more could not be enumerated."""
@@ -111,7 +110,7 @@ def partition(run: Run, layout: Layout, cut: Place) -> None:
     run.write(cut, run.choose(PartitionSides(layout.nodes)))
 
 
-class SubMultisets(Sequence[tuple[T, ...]]):
+class SubMultisets[T](Sequence[tuple[T, ...]]):
     """All non-empty sub-multisets of a sequence, smallest first.
 
     >>> ["".join(chosen) for chosen in SubMultisets("aab")]

@@ -325,7 +325,7 @@ def _index(modules: tuple[str, ...]) -> dict[Hashable, tuple[str, Any, Behavior]
                 function: Any = sys.modules[module]
                 for part in path:
                     function = getattr(function, part, None)
-                if function is not None:  # some are new in Python 3.12
+                if function is not None:  # some exist only in one version of Python
                     index[_identify(function)] = ".".join((module, *path)), function, behavior
     return index
 

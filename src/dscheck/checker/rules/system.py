@@ -25,7 +25,6 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck._compat.translation import translate_name
 from dscheck._engine import NO_MEMBER
 from dscheck.checker.notation.closures import can_call
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
@@ -485,7 +484,7 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     precision = model.layout.precision
     if precision.keeps_sharing:
         precision = precision._replace(keeps_sharing=False, has_real_objects=False, globals=frozenset())
-    with user_code(declared), setting(requested_precision, precision):
+    with user_code(declared), requested_precision.set(precision):
         abstract = create(model)
     if not isinstance(abstract, Model):
         raise ModelError(

@@ -18,7 +18,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import (
@@ -168,7 +167,7 @@ def _run_with_fitting_copies(
     if checkpoint is None:
         return exploration.run(progress)
     try:
-        with setting(uses_live_copies, checkpoint.has_live_copies):
+        with uses_live_copies.set(checkpoint.has_live_copies):
             return exploration.run(progress)
     except CopyMismatch:
         checkpoint.resolve_copy_mismatch()

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import with_precision
@@ -189,7 +188,7 @@ def explore(
     """
     arguments = dict(locals())  # all parameters by name, since there is no other local yet
     diagnosis = Diagnosis(is_requested=profile)
-    with Phase(phases.OTHER) as whole, setting(current_diagnosis, diagnosis):
+    with Phase(phases.OTHER) as whole, current_diagnosis.set(diagnosis):
         result = _set_up_and_search(arguments)
     lost_paths = diagnosis.list_lost(result.seconds, whole.seconds)
     return replace(

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.common.interrupts import reraise_interrupt
 
-_Outcome = TypeVar("_Outcome", bound=ModelOutcome)
 
-
-def raise_if_interrupted(run: Callable[[], _Outcome]) -> _Outcome:
+def raise_if_interrupted[Outcome: ModelOutcome](run: Callable[[], Outcome]) -> Outcome:
     """Call `run`, and raise KeyboardInterrupt afterwards if it was interrupted other than by a limit."""
     return reraise_interrupt(run, lambda outcome: outcome.stop == "interrupted")

@@ -22,7 +22,7 @@ _WARNING_SECONDS: Final = 5.0
 class LongCalls:
     """Samples the stack of the main thread, within a `with` block.
 
-    A signal handler does that, because walking the frames of another thread can crash CPython 3.11.
+    A signal handler does that, so that the frames do not change while they are read.
     """
 
     def __init__(self, outermost: FrameType) -> None:

@@ -47,7 +47,7 @@ class Origin:
 def find_origin(model: type[Model]) -> Origin:
     try:
         file = inspect.getsourcefile(model)
-    except (TypeError, OSError):  # defined at a prompt or in a notebook
+    except TypeError, OSError:  # defined at a prompt or in a notebook
         file = None
     return Origin(model.__qualname__, model.__module__, file, find_revision(model), find_former_names(model))
 

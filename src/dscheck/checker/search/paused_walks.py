@@ -12,7 +12,6 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.precision import (
     NeedsPrecision,
     raise_precision,
@@ -167,7 +166,7 @@ class PausedWalks:
 
     def _create_exploration(self) -> _PausingExploration:
         try:
-            with setting(requested_precision, self._precision):
+            with requested_precision.set(self._precision):
                 model = type(self._model)(**self._model.params)
         except Exception as error:  # `setup` may depend on more than the parameters
             raise _SetupError(f"a second instance of the model cannot be set up: {error!r}") from None

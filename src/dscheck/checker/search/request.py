@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import wraps
 from inspect import signature
 from os import PathLike
-from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, cast
+from typing import Annotated, Any, Final, Literal, NamedTuple, cast
 
 from dscheck._compat.reported_names import report_as_selected
 from dscheck._compat.translation import translate_names
@@ -54,7 +54,6 @@ Audit = Literal["sample", "all", "none"]
 Engine = Literal["explicit", "symbolic", "auto"]
 Symmetry = Literal["on", "off", "auto"]
 MergeSteps = Literal["on", "off", "auto"]
-_Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 DEFAULT_INTERVAL_SECONDS: Final = 600.0
@@ -306,7 +305,9 @@ def resolve_model(
     return cls(**params)
 
 
-def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _Function]:
+def model_parameters_first[Function: Callable[..., Any]](
+    reserved: Collection[str],
+) -> Callable[[Function], Function]:
     """Decorate a function that takes a model's name or class, options, and the model's parameters.
 
     A keyword that is both an option and a parameter goes to the model, so that a new option never breaks an
@@ -317,7 +318,7 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
     model or a property by its name in an earlier release, the result reports it under that name too.
     """
 
-    def decorate(function: _Function) -> _Function:
+    def decorate(function: Function) -> Function:
         @wraps(function)
         def call(*args: Any, **named: Any) -> Any:
             if not args and "model" in named:
@@ -346,6 +347,6 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
             reference = model if isinstance(model, str) else ""
             return report_as_selected(outcome, cls, reference, named.get("properties"))
 
-        return cast(_Function, call)
+        return cast(Function, call)
 
     return decorate

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, call_precisely
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, SAFETY, TEMPORAL
 from dscheck.checker.rules.slot import state_at
@@ -148,7 +147,7 @@ class Searcher:
                 result = exploration.finish_audit(result, None)
             return result, exploration
 
-        with setting(plain_counterexamples, True):  # a simpler one would be searched from the initial states
+        with plain_counterexamples.set(True):  # a simpler one would be searched from the initial states
             return call_precisely(search, self._model)
 
     def _join(self, suffix: Trace) -> Trace:

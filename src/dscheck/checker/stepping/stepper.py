@@ -12,7 +12,7 @@ from dataclasses import replace
 from os import PathLike
 from pathlib import Path
 from random import Random
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.codec import unpack
@@ -59,7 +59,6 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.finding import DisabledStep, Finding
     from dscheck.checker.traces.trace import Step, Trace
 
-T = TypeVar("T")
 
 DEFAULT_SECONDS: Final = 10.0
 _NOTEBOOK_HEIGHT: Final = "640px"
@@ -402,7 +401,7 @@ class Stepper:
         self._current = Inspection(position, self._selected, deadlock=self._checks_deadlock)
 
     @capturing_prints()
-    def _inspect(self, function: Callable[[Inspection], T]) -> T:
+    def _inspect[T](self, function: Callable[[Inspection], T]) -> T:
         """Call a function on the current position, and again in a more precise system if it needs one."""
         while True:
             try:

@@ -138,7 +138,7 @@ def _parse(text: str) -> ast.expr | None:
     text = re.sub(r"<class '[\w.]+'>", lambda match: "c" * len(match[0].encode()), text)
     try:
         return ast.parse(text, mode="eval").body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return None
 
 

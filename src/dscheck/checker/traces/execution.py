@@ -18,7 +18,6 @@ from types import CodeType, FrameType, FunctionType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.codec import copy_value, unpack
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.processes.calls import NO_FAULT, CallRecord, Reply, Request, recorded_calls
@@ -59,7 +58,7 @@ def trace_step(
     with (
         suppress(*UNEXPLAINED),
         capturing_prints(),
-        setting(recorded_calls, tracer.calls),
+        recorded_calls.set(tracer.calls),
         system.model.layout.lock,
         running(run),
     ):

@@ -264,6 +264,6 @@ def _is_large_dict(value: object) -> bool:
 def _is_literal(node: ast.expr) -> bool:
     try:
         ast.literal_eval(node)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return False
     return True

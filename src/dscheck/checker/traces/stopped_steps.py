@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FrameType, TracebackType
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.nodes import Node
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
 
-T = TypeVar("T")
 
 MAX_CHOICES: Final = 16
 """The number of combinations of one step's choices that are explained."""
@@ -103,7 +102,7 @@ def explain_raised(raised: BaseException) -> tuple[Reason, ...]:
     return explain_exception(entries[-1]) if entries else ()
 
 
-def _rerun(
+def _rerun[T](
     system: System,
     tree: int,
     state: State,

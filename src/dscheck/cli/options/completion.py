@@ -87,7 +87,7 @@ def _parse_outline(file: Path) -> Outline:
     outline = Outline([], [], [])
     try:
         classes = [node for node in ast.parse(file.read_bytes()).body if isinstance(node, ast.ClassDef)]
-    except (OSError, SyntaxError, ValueError, RecursionError):
+    except OSError, SyntaxError, ValueError, RecursionError:
         return outline
     for node in classes:
         if "mutant" in _iter_callee_names(*node.decorator_list):

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from inspect import cleandoc
 from itertools import pairwise
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 
@@ -36,8 +36,6 @@ from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.option_names import qualify_flag
 from dscheck.common.shared_options import MUTANT
 from dscheck.common.verdict import Verdict
-
-_Outcome = TypeVar("_Outcome")
 
 PREFIX: Final = "model_"
 """Prepended to the names of model parameters, so that they cannot collide with arguments of the search."""
@@ -191,7 +189,7 @@ def get_model(ctx: click.Context) -> type[Model]:
     return model
 
 
-def name_as_typed(ctx: click.Context, outcome: _Outcome) -> _Outcome:
+def name_as_typed[Outcome](ctx: click.Context, outcome: Outcome) -> Outcome:
     """If the user typed an earlier release's name of the model or mutant, put that name into the result."""
     return report_as_selected(outcome, get_model(ctx), ctx.params["mutant"] or ctx.params["model"])
 

@@ -17,7 +17,7 @@ import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -28,8 +28,6 @@ from dscheck.common import shared_options
 from dscheck.common.files import is_stream
 from dscheck.common.options import Option
 from dscheck.common.text import Line, escape_lines
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _PREFIX: Final = "output_"
 """Prepended to the names of outputs, so that they cannot collide with other arguments."""
@@ -86,7 +84,7 @@ class Outputs:
         """`other_outputs` names further options of the command to which `--force` applies."""
         self._outputs, self._other_outputs = outputs, other_outputs
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         output_options = [*(_PREFIX + output.name for output in self._outputs), *self._other_outputs]
         force = shared_options.FORCE.adapt(no_effect=(dict.fromkeys(output_options, False),))
         function = derive_option(FORCE, force, default=False)(function)

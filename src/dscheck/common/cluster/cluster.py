@@ -12,13 +12,10 @@ actor returns a future at once, and `gather` waits for the results:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck._compat import overrides
 from dscheck.common.errors import DscheckError
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 _FORMER_METHOD_NAMES: Final = {"send_along": "ship_class", "hire": "spawn", "abandon": "cancel"}
 
@@ -50,7 +47,7 @@ class Cluster:
         """The current number of cores."""
         return self._cores
 
-    def map(self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
+    def map[T, R](self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
         """Apply a function in parallel and yield the results in order, reading only a few items ahead."""
         return map(function, items)
 

@@ -23,7 +23,7 @@ from ray.exceptions import RayError, RayTaskError
 
 from dscheck._engine import WorkerLost
 from dscheck.common.cluster import local
-from dscheck.common.cluster.cluster import Actor, Cluster, ClusterError, Future, R, T
+from dscheck.common.cluster.cluster import Actor, Cluster, ClusterError, Future
 from dscheck.common.importing import sibling_modules
 from dscheck.common.option_names import format_option
 from dscheck.common.version import version
@@ -129,7 +129,7 @@ class _RayCluster(Cluster):
                     f"{address} has {remote_version}: install dscheck {version()} in Ray's environment there"
                 )
 
-    def map(self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
+    def map[T, R](self, function: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
         self._check_alive()
         # `ray.remote` accepts only plain functions, so any other callable is passed as an argument.
         apply = ray.remote(name="dscheck")(lambda function, item: function(item))

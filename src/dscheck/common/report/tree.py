@@ -12,7 +12,7 @@ content is left out, so callers need not test for that.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -76,7 +76,7 @@ class Section(NamedTuple):
     blocks: Sequence[Block]
 
 
-Block: TypeAlias = Paragraph | Facts | Table | Preformatted | Figure | Section
+Block = Paragraph | Facts | Table | Preformatted | Figure | Section
 
 
 class Check(NamedTuple):

@@ -18,7 +18,7 @@ def parse_share(level: str) -> Fraction:
         return Fraction(1)
     try:
         share = Fraction(float(text) if "e" in text else text)  # Fraction would expand a huge exponent
-    except (ValueError, ZeroDivisionError, OverflowError):
+    except ValueError, ZeroDivisionError, OverflowError:
         share = Fraction(-1)
     if not 0 <= share <= 1:
         raise DscheckError(

@@ -58,7 +58,8 @@ class QueueCalls:
     def rank(self, rows: Codes) -> Codes:
         """Number the rows of each element from 0. They must be sorted by element."""
         elements = self.element[rows]
-        return np.arange(len(rows)) - np.searchsorted(elements, elements)
+        ranks: Codes = np.arange(len(rows)) - np.searchsorted(elements, elements)
+        return ranks
 
     def select(self, rows: Codes, like: int) -> Codes:
         """Return those of these puts or deliveries that have the element of the row `like`."""

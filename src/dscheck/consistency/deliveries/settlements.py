@@ -251,7 +251,7 @@ class _Matcher:
         """Order the calls so that a settlement follows each delivery of any process that it may settle."""
         history, rows = self._history, self._rows
         if not history.ordered_in_time:
-            return np.where(self._is_delivery, 0, 1)
+            return np.where(self._is_delivery, 0, 1)  # type: ignore[no-any-return]
         return np.where(
             self._is_delivery | (self._outcome == INFO), history.invoked[rows], history.returned[rows]
         )

@@ -152,7 +152,8 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
         rows, names = micro.owners(), MICRO_KINDS
         results = np.where(np.isin(micro.kind, (READ, SCAN)), micro.value, NIL)
         columns = (micro.kind, micro.key, micro.value, results)
-    lists = [column.tolist() for column in (rows, history.outcome[rows], history.final[rows], *columns)]
+    arrays: tuple[Any, ...] = (rows, history.outcome[rows], history.final[rows], *columns)
+    lists = [array.tolist() for array in arrays]
     for row, outcome, is_final, number, key, argument, result in zip(*lists, strict=True):
         function = names[number]
         is_read = function in _READS or function == _SCAN

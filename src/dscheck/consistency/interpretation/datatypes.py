@@ -251,7 +251,7 @@ def _list_result_types(history: History, function: str) -> Iterator[type]:
     compounds = {LIST: tuple, SET: frozenset, MAP: dict}
     compound_indices = codes[(codes >= COMPOUND) & (codes < ATOM)] - COMPOUND
     yield from (compounds[history.values.kinds[index]] for index in compound_indices)
-    yield from (type(history.values.atoms[index]) for index in codes[codes >= ATOM] - ATOM)
+    yield from (type(history.values.atoms[index]) for index in (codes[codes >= ATOM] - ATOM).tolist())
 
 
 def build_specification(history: History, name: str | None = None) -> Specification:

@@ -72,7 +72,7 @@ def has_tokens(history: History) -> bool:
     presented = np.unique(history.argument[history.calls("release")])
     # Lincheck records every result, so there a token must be among those granted.
     tokens = granted if history.is_from_lincheck else np.concatenate([granted, presented[presented != NIL]])
-    atoms = (history.values.atoms[index] for index in tokens[tokens >= ATOM] - ATOM)
+    atoms = (history.values.atoms[index] for index in (tokens[tokens >= ATOM] - ATOM).tolist())
     return bool((tokens < COMPOUND).any()) or any(type(atom) is int for atom in atoms)
 
 

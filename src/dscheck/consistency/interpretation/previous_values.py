@@ -115,7 +115,7 @@ def _mark_earlier_values(history: History, rows: Codes) -> Rows:
     written, returned = np.split(groups, [len(history)])
     first_write = np.full(groups.max() + 1, NEVER)
     np.minimum.at(first_write, written, history.invoked)
-    is_earlier = first_write[returned] < (history.returned[rows] if history.ordered_in_time else NEVER)
+    is_earlier: Rows = first_write[returned] < (history.returned[rows] if history.ordered_in_time else NEVER)
     is_initial: Rows = history.result[rows] == history.values.code(history.metadata.initial)
     return is_earlier | is_initial
 

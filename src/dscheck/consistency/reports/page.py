@@ -94,7 +94,8 @@ def _render_history(history: History, results: Sequence[LevelResult]) -> str:
     )
     options, pictures, count = [], [], 0
     for group in groups:
-        key = f"key {shorten(format_value(history.operation(group[0]).key), 40)}, " if len(groups) > 1 else ""
+        first = int(group[0])
+        key = f"key {shorten(format_value(history.operation(first).key), 40)}, " if len(groups) > 1 else ""
         shown = group[: min(share, _MAX_OPERATIONS - count)].tolist()
         count += len(shown)
         for start in range(0, len(shown), _PART_OPERATIONS):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.formatting import plural, shorten
 from dscheck.consistency.level_result import Edge, Witness
@@ -26,7 +26,6 @@ from dscheck.consistency.operation_formatting import (
 )
 from dscheck.histories.history import History, Operation
 
-_Item = TypeVar("_Item")
 _MAX_CYCLE_STEPS: Final = 12
 _LINE_CHARS: Final = 160
 _MAX_MICRO_OPERATIONS: Final = 12
@@ -133,7 +132,7 @@ class WitnessFormatter:
         return [edge for edge in self.witness.edges if row in (edge.source, edge.target, edge.shown_by)]
 
 
-def elide_middle(numbered: Sequence[tuple[int, _Item]]) -> list[tuple[int, _Item | None]]:
+def elide_middle[Item](numbered: Sequence[tuple[int, Item]]) -> list[tuple[int, Item | None]]:
     """Keep at most `_MAX_CYCLE_STEPS` items, replacing the middle with (number omitted, None)."""
     if len(numbered) <= _MAX_CYCLE_STEPS:
         return list(numbered)

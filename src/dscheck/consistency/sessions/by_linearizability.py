@@ -72,6 +72,6 @@ def _is_linearizable(history: History, limits: Limits) -> bool:
         table = get_table(build_specification(history))
         with WorkLimit(_MAX_LINEARIZABILITY_SECONDS):
             holds, _ = realtime.is_linearizable(history, table, limits)
-    except (DscheckError, HistoryError):
+    except DscheckError, HistoryError:
         return False
     return holds

@@ -203,5 +203,5 @@ def _to_storable(value: Any) -> Any:
         return value
     try:
         return from_json(json.loads(snapshot_json(value)))
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return f"<{type(value).__name__}>"

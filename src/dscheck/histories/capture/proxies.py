@@ -316,5 +316,5 @@ def _snapshot_or_describe(value: Any) -> Any:
     """Snapshot a value. An unsupported type gets a placeholder, so that the call does not fail."""
     try:
         return snapshot_json(value)
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return f"<{type(value).__name__} {id(value):#x}>"

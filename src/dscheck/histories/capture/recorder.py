@@ -305,7 +305,7 @@ class Call:
         """Snapshot the result. If its type is unsupported, mark the call as indeterminate."""
         try:
             self.result = result if type(result) in _IMMUTABLE_TYPES else snapshot_json(result)
-        except (TypeError, ValueError, RecursionError):
+        except TypeError, ValueError, RecursionError:
             self.outcome = "info"
 
     def __enter__(self) -> Self:

@@ -168,7 +168,7 @@ class CallScanner:
     def _scan_line(self, line: bytearray, number: int) -> None:
         try:
             record = json.loads(line)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return  # the engine reports it, unless it is an incomplete last line
         # The line with the field `dscheck` is the file's header.
         if not isinstance(record, dict) or FIELD not in record or "dscheck" in record:
@@ -182,7 +182,7 @@ class CallScanner:
             else:  # a completion, which adds the result
                 position, invocation = self._pending.pop(process)
                 self._indices[position] = self._intern(invocation | data)
-        except (ValueError, TypeError, KeyError, ArithmeticError, RecursionError):
+        except ValueError, TypeError, KeyError, ArithmeticError, RecursionError:
             problem = f"the field {FIELD} is malformed: {json.dumps(data)}"
             raise HistoryError(problem, line=number, fix="record the history again") from None
 

@@ -76,7 +76,7 @@ class MappingRun:
                     lines.extend([line + line_offset] * len(several))
                 else:
                     continue
-            except (KeyboardInterrupt, MemoryError):
+            except KeyboardInterrupt, MemoryError:
                 raise
             except BaseException as error:  # SystemExit too: a mapping must not set the exit status
                 raise _locate(error, record, file, line) from error

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 import zlib
 from collections.abc import Iterator
 from importlib import import_module
@@ -13,12 +12,12 @@ from typing import Any, Final
 from dscheck.histories.errors import HistoryError
 
 MAGIC_BYTES: Final = 10
-_ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _MAGIC: Final = {
     "gzip": re.compile(rb"\x1f\x8b"),
     "lzma": re.compile(rb"\xfd7zXZ\x00"),
     "bz2": re.compile(rb"BZh[1-9](1AY&SY|\x17rE8P\x90)"),
-    _ZSTD: re.compile(rb"\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18"),  # pzstd begins with a skippable frame
+    # pzstd begins with a skippable frame.
+    "compression.zstd": re.compile(rb"\x28\xb5\x2f\xfd|[\x50-\x5f]\x2a\x4d\x18"),
 }
 """The magic number of each decompression module."""
 

@@ -62,7 +62,7 @@ def _parse_entry(line: bytes) -> tuple[str, str] | None:
     """Return the stream and the output of an entry, or None for any other line."""
     try:
         entry = json.loads(line) if _ENTRY_START.match(line) else {}
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if entry.keys() <= _FIELDS and isinstance(entry.get("log"), str):
         return str(entry.get("stream")), entry["log"]

@@ -42,7 +42,7 @@ _FIX: Final = "name its encoding, as in {encoding=cp1250}, or save it as UTF-8"
 def check_encoding(encoding: str) -> None:
     try:
         "a".encode(encoding).decode(encoding, "replace")
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         fix = "give {encoding=} a name such as utf-8, utf-16-le or cp1252"  # noqa: RUF027
         raise WrongOption(f"there is no text encoding {encoding!r}", fix=fix) from None
 

@@ -195,8 +195,8 @@ class Column(Sequence[Any]):
 
     def map(self, function: Callable[[Any], Any], dtype: npt.DTypeLike = object) -> npt.NDArray[Any]:
         """Return `function(cell)` for each row, calling it once for each distinct cell."""
-        results: npt.NDArray[Any] = np.fromiter(map(function, self.distinct), dtype, len(self.distinct))
-        return results[self.codes]
+        results = np.fromiter(map(function, self.distinct), dtype, len(self.distinct))
+        return results[self.codes]  # type: ignore[no-any-return]
 
     def recode(self, function: Callable[[Any], Any]) -> Column:
         """Return the column of `function(cell)`, calling it once for each distinct cell."""
@@ -304,7 +304,7 @@ def _format_scalar(cell: Any) -> str:
 
 def _make_key(cell: Any) -> Hashable:
     """Return a key that only cells of the same type and spelling share."""
-    kind = type(cell)
+    kind: type = type(cell)
     if kind in _EXACT_TYPES:
         return cell  # type: ignore[no-any-return]
     if kind is bool or cell is MISSING:

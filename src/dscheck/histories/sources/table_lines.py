@@ -31,7 +31,7 @@ def split_header(line: str, separator: str) -> list[str]:
         return split_bar_line(line, separator, has_border=line.lstrip().startswith(separator))
     try:
         return next(csv.reader([line], delimiter=separator, skipinitialspace=has_spaces(line, separator)), [])
-    except (csv.Error, ValueError):
+    except csv.Error, ValueError:
         return []
 
 

@@ -144,7 +144,7 @@ def _open_workbook(path: Path, *, data_only: bool) -> Iterator[Any]:
             warnings.simplefilter("ignore")  # about styles and extensions
             with closing(openpyxl.load_workbook(file, read_only=True, data_only=data_only)) as workbook:
                 yield workbook
-    except (HistoryError, MemoryError):
+    except HistoryError, MemoryError:
         raise
     except Exception as error:  # openpyxl passes on whatever its parsers raise
         if not type(error).__module__.startswith("dscheck"):

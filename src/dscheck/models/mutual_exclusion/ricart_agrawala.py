@@ -54,7 +54,7 @@ class RicartAgrawala(Model):
         self.peers = self.make(Peer, self.nodes, "p")
 
     @process(fair_at={"idle": False})
-    def compete(self, me: Peer) -> Generator[object, Any, None]:
+    def compete(self, me: Peer) -> Generator[object, Any]:
         yield "idle"
         for _ in range(self.turns):
             me.request = me.clock = me.clock + 1

@@ -87,7 +87,7 @@ class ProgramAssertions:
 def _parse(line: bytes) -> dict[str, Any] | None:
     try:
         event = json.loads(line.decode("utf-8-sig", errors="replace"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     match event:
         # Python's SDK tests the truth of any value, and writes it unconverted. The text "false" is ambiguous.

@@ -28,7 +28,7 @@ from functools import lru_cache
 from itertools import permutations
 from pathlib import Path
 from types import CodeType, FunctionType
-from typing import Any, Final, NamedTuple, Protocol, TypeGuard, TypeVar
+from typing import Any, Final, NamedTuple, Protocol, TypeGuard
 from weakref import WeakKeyDictionary, WeakSet
 
 from dscheck.common.formatting import shorten
@@ -39,7 +39,6 @@ _VARIABLE: Final = "@evaluation"
 """No source code can have these two names."""
 _MAX_VALUES: Final = 8
 _MAX_ITEMS: Final = 12
-_Value = TypeVar("_Value")
 _Instrumented = ast.stmt | ast.ExceptHandler | ast.Attribute
 
 
@@ -90,7 +89,7 @@ class Evaluation:
             self.decide(False)
             setattr(error, _VARIABLE, self)
 
-    def keep(self, source: str, value: _Value) -> _Value:
+    def keep[Value](self, source: str, value: Value) -> Value:
         self.operands[source] = value
         return value
 

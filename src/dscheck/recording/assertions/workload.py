@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import Lock
 from traceback import walk_stack, walk_tb
 from types import FrameType
-from typing import Any, Final, TypeVar, overload
+from typing import Any, Final, overload
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
@@ -70,13 +70,12 @@ REPEATED_FINISH: Final = Doubt(
     "an earlier call of `finish` may have changed the data",
     "if it only reads, let it retry its own requests, or in `record` make it a method with @eventually",
 )
-_Method = TypeVar("_Method", bound=Callable[[Any, Client], object])
 
 
 @overload
-def eventually(method: _Method, /) -> _Method: ...
+def eventually[Method: Callable[[Any, Client], object]](method: Method, /) -> Method: ...
 @overload
-def eventually(*, within: float) -> Callable[[_Method], _Method]: ...
+def eventually[Method: Callable[[Any, Client], object]](*, within: float) -> Callable[[Method], Method]: ...
 def eventually(method: Any = None, /, *, within: float | None = None) -> Any:
     """Declare a method of a `Workload` whose assertions must become true once the faults have ended.
 
@@ -294,7 +293,7 @@ class WorkloadAssertions:
             if doubt := _SEPARATE_COPIES if self._is_forked else doubt:
                 raise InconclusiveAssertionError.from_failure(lines, doubt) from error
             raise FailedAssertionError(*lines) from error
-        except (NoEffect, DscheckError):
+        except NoEffect, DscheckError:
             raise
         except (Exception, SystemExit) as error:
             self._raise_if_mistake(error)

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.clocks import Clock
-
-T = TypeVar("T")
 
 
 class Host:
@@ -30,7 +28,7 @@ class Host:
         """Return the port that others must connect to in order to reach `port` on this host."""
         return port
 
-    def run(self, function: Callable[[], T]) -> T:
+    def run[T](self, function: Callable[[], T]) -> T:
         """Call `function` on this host. A socket that it creates belongs to this host, in any thread."""
         return function()
 

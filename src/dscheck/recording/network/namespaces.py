@@ -25,7 +25,7 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.recording.network import switch
 from dscheck.recording.network.faulty import FaultyNetwork
-from dscheck.recording.network.hosts import Host, T
+from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import call_libc
 
 with suppress(ImportError):  # Windows lacks it
@@ -55,7 +55,7 @@ class NamespaceHost(Host):
     def enter(self) -> None:
         call_libc("setns", self._namespace, _CLONE_NEWNET)
 
-    def run(self, function: Callable[[], T]) -> T:
+    def run[T](self, function: Callable[[], T]) -> T:
         with ThreadPoolExecutor(1) as thread:  # a temporary thread: leaving a namespace may be forbidden
             thread.submit(self.enter).result()
             return thread.submit(function).result()

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
@@ -21,10 +21,9 @@ from dscheck.recording.systems.urls import list_addresses
 
 REPLICATION_TIMEOUT_SECONDS: Final = 10.0
 """The time limit for the first write of a run to reach every node."""
-_Connection = TypeVar("_Connection")
 
 
-def connect_to_any(url: str, connect: Callable[[int], _Connection], first: int = 0) -> _Connection:
+def connect_to_any[Connection](url: str, connect: Callable[[int], Connection], first: int = 0) -> Connection:
     """Call `connect` with the index of each of the URL's nodes in turn, and return the first connection.
 
     It starts at the node `first`. `connect` raises NoEffect for a node that is down or accepts no writes. If

@@ -82,19 +82,9 @@ class Request:
 def _switch_to(request: Request | None) -> None:
     _thread.request = request
     if sys.getprofile() in (None, _watch):
-        _set_profile(_watch if request and not request._has_sent else None)
+        sys.setprofile(_watch if request and not request._has_sent else None)
     elif request:  # a profiler is running
         request._may_have_written = True
-
-
-def _set_profile(hook: Callable[[FrameType, str, Any], None] | None) -> None:
-    """Python 3.11 refuses this while another thread is in an audit hook for the same call."""
-    while True:
-        try:
-            return sys.setprofile(hook)
-        except RuntimeError as error:
-            if "another profile function" not in str(error):
-                raise
 
 
 def _watch(frame: FrameType, event: str, function: Any) -> None:
@@ -115,7 +105,7 @@ def _watch(frame: FrameType, event: str, function: Any) -> None:
             request._may_have_written = True
         if sends:
             request._has_sent = True
-            _set_profile(None)
+            sys.setprofile(None)
 
 
 def as_request(method: Callable[..., Any], *, is_in_interface: bool) -> Callable[..., Any]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.server_settings import ServerSettings
@@ -13,12 +13,10 @@ from dscheck.recording.systems.system import System
 if TYPE_CHECKING:
     from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 
-_System = TypeVar("_System", bound=System)
 
-
-def launch(
-    cls: type[_System], cleanup: ExitStack, *, url: str = "", settings: Mapping[str, str] | None = None
-) -> _System:
+def launch[S: System](
+    cls: type[S], cleanup: ExitStack, *, url: str = "", settings: Mapping[str, str] | None = None
+) -> S:
     """Start a private server with these settings, or reserve a schema at `url`. Closing `cleanup` ends that.
 
     Unlike `System.started`, it leaves the handlers of signals alone. Raises DscheckError.

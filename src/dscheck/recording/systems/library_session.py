@@ -124,7 +124,7 @@ class LibrarySession(Consumer):
             context = accesses.watch(name, context or nullcontext())
         try:
             return thread.call(function, seconds, context)
-        except (NoEffect, DscheckError):
+        except NoEffect, DscheckError:
             raise
         except self._library_errors as error:
             raise UnknownOutcomeError(f"{type(error).__name__}: {error}") from error

@@ -18,7 +18,7 @@ from functools import cache
 from mmap import mmap
 from random import Random
 from types import FrameType
-from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
@@ -39,16 +39,15 @@ _OTHER_FINAL_FUNCTIONS: Final = ("dequeue", "range")
 """These can be marked as final reads, like the functions that only read."""
 _ACCESS_NAMES: Final = {"r": "read", "w": "write"}
 """The words for a transaction's accesses, where the history abbreviates them."""
-_CType = TypeVar("_CType", bound=c_int64 | Structure)
 
 
 class WorkloadError(DscheckError):
     """A mistake in a user's workload, which ends the run."""
 
 
-def allocate_shared(ctype: type[_CType]) -> _CType:
+def allocate_shared[CType: c_int64 | Structure](ctype: type[CType]) -> CType:
     """Return a zeroed ctypes value in memory that is shared with forked processes."""
-    return cast("_CType", ctype.from_buffer(mmap(-1, sizeof(ctype))))
+    return cast("CType", ctype.from_buffer(mmap(-1, sizeof(ctype))))
 
 
 class Progress(Structure):

@@ -6,7 +6,6 @@ import stat
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
@@ -23,8 +22,6 @@ from dscheck.simulation.crash.runs import Effect, Run, State
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entry
-
-_Result = TypeVar("_Result")
 
 
 class _FaultlessRunError(DscheckError):
@@ -125,14 +122,14 @@ def _create_resolvers(folder: Folder, new_names: set[str]) -> tuple[CommandResol
     return CommandResolver(folder.path, names), CommandResolver(folder.path, names, reads_name_as_path=True)
 
 
-def _attempt(run: Callable[[], _Result]) -> _Result | _FaultlessRunError:
+def _attempt[Result](run: Callable[[], Result]) -> Result | _FaultlessRunError:
     try:
         return run()
     except _FaultlessRunError as error:
         return error
 
 
-def _require(result: _Result | _FaultlessRunError) -> _Result:
+def _require[Result](result: Result | _FaultlessRunError) -> Result:
     if isinstance(result, _FaultlessRunError):
         raise result
     return result

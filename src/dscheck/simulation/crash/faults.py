@@ -142,7 +142,7 @@ class FaultTester:
             return points[index + 1] != points[index]  # the last of consecutive writes has promised most
         return not (fault == KILL and operation.effect is Effect.EXIT)
 
-    def _run_in_order(self, jobs: Iterable[_Job]) -> Generator[Trial | _Finished, None, None]:
+    def _run_in_order(self, jobs: Iterable[_Job]) -> Generator[Trial | _Finished]:
         """Run the jobs in parallel, but yield their trials in order, so that the result repeats."""
 
         def run(numbered: tuple[int, _Job]) -> tuple[int, Sequence[Trial | _Finished]]:
@@ -162,7 +162,7 @@ class FaultTester:
         finally:
             self.host.is_cancelled.clear()
 
-    def _list_jobs(self, test: FaultTest, chosen: Sequence[int]) -> Generator[_Job, None, None]:
+    def _list_jobs(self, test: FaultTest, chosen: Sequence[int]) -> Generator[_Job]:
         if test.fault in (KILL, POWER):
             yield from self._list_crashes(test, set(chosen))
             return
@@ -170,7 +170,7 @@ class FaultTester:
             yield partial(self._try_full_disks if test.fault == DISK_FULL else self._try_failed_sync, index)
             yield partial(_finish, index)
 
-    def _list_crashes(self, test: FaultTest, chosen: set[int]) -> Generator[_Job, None, None]:
+    def _list_crashes(self, test: FaultTest, chosen: set[int]) -> Generator[_Job]:
         known = set(test.states)
         with self.host.start(self.program, self.host.initial) as machine:
             run = Run(self.host, machine)

@@ -46,7 +46,7 @@ class MessageEvent:
     def body(self) -> dict[str, Any]:
         try:
             return dict(json.loads(self.message.line)["body"])
-        except (ValueError, RecursionError):  # the stack may be deeper here than where the run parsed it
+        except ValueError, RecursionError:  # the stack may be deeper here than where the run parsed it
             return {}
 
     @property

@@ -20,7 +20,7 @@ from dataclasses import asdict
 from pathlib import Path
 from struct import Struct
 from tempfile import gettempdir
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
@@ -67,8 +67,6 @@ _CHUNK_HEAD: Final = Struct("<?qQ")
 """Whether a `Chunk` went to standard error, its time, and its size."""
 _NONE: Final = 2**63 - 1
 """Stands for None as the wake time or the exit status."""
-
-_Machine = TypeVar("_Machine", bound="SupervisedMachine")
 
 
 class UnsupportedError(DscheckError):
@@ -146,7 +144,7 @@ class SupervisedHost(Host):
         """Return whether each machine has an empty folder of its own at this path."""
         return self.is_isolated and folder in self._folders
 
-    def create_machine_for(self, program: Program, machine_class: type[_Machine]) -> _Machine:
+    def create_machine_for[M: SupervisedMachine](self, program: Program, machine_class: type[M]) -> M:
         """Return a machine for another program than the host's. It sees the files that the program names."""
         # The command may name the working directory. Each machine creates its own, so that is not mounted.
         visible = set(_find_own_files(program, self._folders)) - {self.working_folder, self.project_folder}
@@ -157,7 +155,9 @@ class SupervisedHost(Host):
         visible = {*_find_own_files(first, self._folders), *self._visible, self.working_folder}
         return sorted(filter(os.path.exists, set(_find_own_files(program, self._folders)) - visible))
 
-    def _connect(self, program: Program, machine_class: type[_Machine], visible: list[str]) -> _Machine:
+    def _connect[M: SupervisedMachine](
+        self, program: Program, machine_class: type[M], visible: list[str]
+    ) -> M:
         """Create a machine: pass one end of a new socket to the launcher, which forks a supervisor for it."""
         own_end, supervisor_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with supervisor_end, suppress(OSError):  # if the launcher has ended, the first request reports that

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import zip_longest
 from random import Random
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from dscheck.harness.plan import get_fault_kind
 from dscheck.simulation.points.survey import ANY_NODE, Point
@@ -24,8 +24,6 @@ _BEFORE_REQUEST: Final = re.compile(r"before sending (?!the reply|an empty reply
 _POSTGRES_LOCK: Final = "`postmaster.pid`"
 """It gets no faults. If a crash leaves it empty, PostgreSQL refuses to start, which hides all other bugs."""
 _QUOTED: Final = re.compile(r"`([^`]*)`")
-
-_Item = TypeVar("_Item")
 
 
 class Aim(NamedTuple):
@@ -147,7 +145,7 @@ def group_start_aims(aims: Sequence[Aim], size: int) -> list[list[Aim]]:
     return groups
 
 
-def _spread(items: Sequence[_Item]) -> list[_Item]:
+def _spread[Item](items: Sequence[Item]) -> list[Item]:
     """Order items so that the first few are far apart.
 
     >>> _spread(range(7))
@@ -159,5 +157,5 @@ def _spread(items: Sequence[_Item]) -> list[_Item]:
     return [items[middle], *interleave([_spread(items[:middle]), _spread(items[middle + 1 :])])]
 
 
-def interleave(lists: Iterable[Iterable[_Item]]) -> list[_Item]:
+def interleave[Item](lists: Iterable[Iterable[Item]]) -> list[Item]:
     return [item for items in zip_longest(*lists) for item in items if item is not None]

@@ -20,13 +20,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import prod
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.harness.plan import CallStep, FaultStep, Step
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.search.witness import list_witness_times
-
-_Item = TypeVar("_Item")
 
 _LIKELY: Final = 0.9
 """The probability of a call of the witness, and the limit for any other step."""
@@ -68,13 +66,13 @@ def _distribute(total: float, steps: Sequence[Step], anchors: Collection[int]) -
     return {step: min(_LIKELY, total / scale / rank) for rank, step in ranked}
 
 
-def choose_block(needs: Mapping[_Item, float], rejected: Iterable[Collection[_Item]]) -> list[_Item]:
+def choose_block[Item](needs: Mapping[Item, float], rejected: Iterable[Collection[Item]]) -> list[Item]:
     """Return the next block to remove; empty if each step is known to be needed.
 
     `needs` has the probabilities of the remaining steps. `rejected` has the blocks that could not be removed
     so far, which may include steps that have gone since.
     """
-    posterior, needed = dict(needs), set[_Item]()
+    posterior, needed = dict(needs), set[Item]()
     for earlier in rejected:
         remaining = [step for step in earlier if step in needs]
         if len(remaining) == 1:
@@ -82,7 +80,7 @@ def choose_block(needs: Mapping[_Item, float], rejected: Iterable[Collection[_It
         chance = 1 - prod(1 - posterior[step] for step in remaining)
         for step in remaining:
             posterior[step] = min(1.0, posterior[step] / chance)
-    block: list[_Item] = []
+    block: list[Item] = []
     chance = 1.0
     for step in sorted((step for step in needs if step not in needed), key=posterior.__getitem__):
         chance *= 1 - posterior[step]

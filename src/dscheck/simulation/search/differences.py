@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
-from typing import Any, AnyStr, Final, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
@@ -70,7 +70,7 @@ class Difference:
         return {name: value for name, value in asdict(self).items() if name != "is_replay"}
 
 
-def _count_shared(one: AnyStr, other: AnyStr) -> int:
+def _count_shared[Text: (bytes, str)](one: Text, other: Text) -> int:
     """Return the length of the common prefix."""
     sizes = range(1, min(len(one), len(other)) + 1)
     return bisect_left(sizes, True, key=lambda size: one[:size] != other[:size])

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
@@ -39,8 +39,6 @@ from dscheck.simulation.settings import Settings
 from dscheck.simulation.topologies import TOPOLOGIES
 from dscheck.simulation.trace import Message, Run
 from dscheck.simulation.workloads import WorkloadFactory
-
-_Result = TypeVar("_Result", bound=Simulation)
 
 _FIX: Final = "correct it, or simulate again"
 _SHAPE: Final = {
@@ -81,7 +79,7 @@ def check_new_folder(path: Path) -> None:
         raise DscheckError(f"cannot write to {path}: {error.strerror}") from error
 
 
-def save_run(result: _Result, path: Path | None = None) -> _Result:
+def save_run[Result: Simulation](result: Result, path: Path | None = None) -> Result:
     """Write the run that a result shows to a new folder, by default WORKLOAD-SEED, numbered if it exists.
 
     Return the result with its folder, or with a warning: a full disk must not lose the finding.

@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Final, ParamSpec, TypeVar
+from typing import Final
 
 from dscheck.common.option_names import format_option
-
-_Parameters = ParamSpec("_Parameters")
-_Result = TypeVar("_Result")
 
 _KEYWORDS: Final = {
     "availability": 'consistency=["available:total"] or ["available:0.9"]',
@@ -43,11 +40,13 @@ def explain_maelstrom_option(name: str) -> str:
     return f"use {_KEYWORDS[name]}" if name in _KEYWORDS else ""
 
 
-def explain_maelstrom_keywords(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+def explain_maelstrom_keywords[**Parameters, Result](
+    function: Callable[Parameters, Result],
+) -> Callable[Parameters, Result]:
     """Add the advice to the TypeError for an unknown keyword."""
 
     @wraps(function)
-    def call(*arguments: _Parameters.args, **keywords: _Parameters.kwargs) -> _Result:
+    def call(*arguments: Parameters.args, **keywords: Parameters.kwargs) -> Result:
         for name in keywords:
             if advice := explain_maelstrom_option(name):
                 raise TypeError(f"{function.__name__}() does not have Maelstrom's option {name}: {advice}")

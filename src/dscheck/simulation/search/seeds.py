@@ -26,7 +26,7 @@ from dscheck.simulation.search.starting import StartError
 from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.search.trial import RunCutOff, Runner
 
-Summaries = Generator[Summary, None, None]
+Summaries = Generator[Summary]
 """One for each seed, in any order."""
 
 _REPEAT_INTERVAL: Final = 20
@@ -132,7 +132,7 @@ def search_seeds(
                 on_progress()
         if is_out_of_time:
             raise LimitReached("time")
-    except (KeyboardInterrupt, LimitReached):
+    except KeyboardInterrupt, LimitReached:
         for _, summary in sorted(waiting.items()):
             if not tally.has_failure:
                 _count(summary, tally)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
@@ -37,7 +37,6 @@ _MAX_SEGMENTS: Final = 1_000_000
 """The limit on the messages of a run. Each write to a socket counts as one."""
 _MAX_OUTPUT: Final = 2**30
 """The limit on the output of the servers, in bytes."""
-_Class = TypeVar("_Class")
 
 
 @interruptible
@@ -164,7 +163,7 @@ def simulate_system(
     )
 
 
-def _locate(origin: str | type[_Class], base: type) -> str | type[_Class]:
+def _locate[Class](origin: str | type[Class], base: type) -> str | type[Class]:
     """Validate a name, `file.py:Class` or a subclass of `base`, and make a file's path absolute."""
     if not isinstance(origin, str):
         if not (isinstance(origin, type) and issubclass(origin, base)):

@@ -154,7 +154,7 @@ def locate_errors(subject: str = "workload") -> Iterator[None]:
     """
     try:
         yield
-    except (MalformedReplyError, DscheckError):
+    except MalformedReplyError, DscheckError:
         raise
     except (Exception, SystemExit) as error:
         raise DscheckError(f"the {subject} failed: {format_error(error)}") from error

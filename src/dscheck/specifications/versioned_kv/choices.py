@@ -13,14 +13,13 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same, typed_key
 from dscheck.specifications.specification import format_literal
 from dscheck.specifications.versioned_kv.calls import ParsedCall
 
-T = TypeVar("T")
 _MIN_OPAQUE_TAG_LENGTH: Final = 8
 """A shorter version is taken for a counter, and not for a hash such as an ETag."""
 _WITH_REVISIONS: Final = ("revisions", "consecutive")
@@ -144,5 +143,5 @@ def _require_revision(version: Any) -> int:
     return version
 
 
-def deduplicate(values: Iterable[T]) -> tuple[T, ...]:
+def deduplicate[T](values: Iterable[T]) -> tuple[T, ...]:
     return tuple({typed_key(value): value for value in values}.values())

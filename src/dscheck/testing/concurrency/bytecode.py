@@ -17,7 +17,6 @@ because even a familiar name may then have another meaning. Such an instruction 
 from __future__ import annotations
 
 import dis
-import sys
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from types import CodeType
@@ -86,25 +85,15 @@ _LOCAL_STORES: Final = {"STORE_FAST": 1, "STORE_FAST_LOAD_FAST": 1, "STORE_FAST_
 """With the number of variables that each assigns. It reads any further one in its argument."""
 _CONSTANTS: Final = _split("LOAD_CONST LOAD_COMMON_CONSTANT LOAD_SMALL_INT")
 _STACK_OPERATIONS: Final = _split("IS_OP NOP NOT_TAKEN POP_TOP PUSH_NULL SWAP")
-_FORWARD_JUMPS: Final = _split(
-    """JUMP_FORWARD POP_JUMP_IF_NONE POP_JUMP_IF_NOT_NONE POP_JUMP_FORWARD_IF_NONE
-    POP_JUMP_FORWARD_IF_NOT_NONE"""
-)
-_FORWARD_TESTS: Final = _split(
-    """TO_BOOL UNARY_NOT JUMP_IF_FALSE_OR_POP JUMP_IF_TRUE_OR_POP POP_JUMP_IF_FALSE POP_JUMP_IF_TRUE
-    POP_JUMP_FORWARD_IF_FALSE POP_JUMP_FORWARD_IF_TRUE"""
-)
-_BACKWARD_JUMPS: Final = _split(
-    "JUMP_BACKWARD JUMP_BACKWARD_NO_INTERRUPT POP_JUMP_BACKWARD_IF_NONE POP_JUMP_BACKWARD_IF_NOT_NONE"
-)
-_BACKWARD_TESTS: Final = _split("POP_JUMP_BACKWARD_IF_FALSE POP_JUMP_BACKWARD_IF_TRUE")
+_FORWARD_JUMPS: Final = _split("JUMP_FORWARD POP_JUMP_IF_NONE POP_JUMP_IF_NOT_NONE")
+_TESTS: Final = _split("TO_BOOL UNARY_NOT POP_JUMP_IF_FALSE POP_JUMP_IF_TRUE")
+_BACKWARD_JUMPS: Final = _split("JUMP_BACKWARD JUMP_BACKWARD_NO_INTERRUPT")
 _ITERATIONS: Final = _split("FOR_ITER GET_ANEXT SEND")
 """A backward jump to one of these belongs to `for`, `async for` or `await`."""
-_ATTRIBUTE_ACCESSES: Final = _split("LOAD_ATTR LOAD_METHOD LOAD_SUPER_ATTR STORE_ATTR DELETE_ATTR")
+_ATTRIBUTE_ACCESSES: Final = _split("LOAD_ATTR LOAD_SUPER_ATTR STORE_ATTR DELETE_ATTR")
 _OTHER_LOCAL: Final = _split(
-    """BUILD_LIST BUILD_MAP BUILD_STRING BUILD_TUPLE CHECK_EXC_MATCH COPY_FREE_VARS DELETE_FAST KW_NAMES
-    LOAD_CLOSURE LOAD_SPECIAL MAKE_CELL MAKE_FUNCTION POP_EXCEPT PRECALL PUSH_EXC_INFO RERAISE RESUME
-    RETURN_GENERATOR"""
+    """BUILD_LIST BUILD_MAP BUILD_STRING BUILD_TUPLE CHECK_EXC_MATCH COPY_FREE_VARS DELETE_FAST LOAD_SPECIAL
+    MAKE_CELL MAKE_FUNCTION POP_EXCEPT PUSH_EXC_INFO RERAISE RESUME RETURN_GENERATOR"""
 )
 _SIMPLE_LOCAL: Final = _LOCAL_LOADS.union(_LOCAL_STORES, _CONSTANTS, _STACK_OPERATIONS, _FORWARD_JUMPS)
 
@@ -112,16 +101,16 @@ _OPCODES_BY_KIND: Final = {
     Kind.LOCAL: _SIMPLE_LOCAL | _BACKWARD_JUMPS | _OTHER_LOCAL,
     Kind.COPY: _split("COPY"),
     Kind.RAISE: _split("RAISE_VARARGS"),
-    Kind.RETURN: _split("RETURN_CONST RETURN_VALUE"),
-    Kind.TRUTH_TEST: _FORWARD_TESTS | _BACKWARD_TESTS,
-    Kind.READ: _split("LOAD_ATTR LOAD_DEREF LOAD_GLOBAL LOAD_METHOD LOAD_NAME LOAD_SUPER_ATTR"),
+    Kind.RETURN: _split("RETURN_VALUE"),
+    Kind.TRUTH_TEST: _TESTS,
+    Kind.READ: _split("LOAD_ATTR LOAD_DEREF LOAD_GLOBAL LOAD_NAME LOAD_SUPER_ATTR"),
     Kind.WRITE: _split(
         "DELETE_ATTR DELETE_DEREF DELETE_GLOBAL DELETE_NAME STORE_ATTR STORE_DEREF STORE_GLOBAL STORE_NAME"
     ),
     Kind.ITEM_WRITE: _split("DELETE_SUBSCR STORE_SLICE STORE_SUBSCR"),
     Kind.CALL: _split("CALL CALL_KW"),
     Kind.OPERATOR: _split(
-        "BINARY_OP BINARY_SLICE BINARY_SUBSCR CALL_FUNCTION_EX CALL_INTRINSIC_1 CALL_INTRINSIC_2 FOR_ITER"
+        "BINARY_OP BINARY_SLICE CALL_FUNCTION_EX CALL_INTRINSIC_1 CALL_INTRINSIC_2 FOR_ITER"
     ),
     Kind.IMPORT: _split("IMPORT_NAME"),
 }
@@ -129,14 +118,12 @@ _KINDS: Final = dict.fromkeys(interpreter.KNOWN_OPCODES.split(), Kind.OTHER) | {
     opname: kind for kind, opnames in _OPCODES_BY_KIND.items() for opname in opnames
 }
 
-_KEEPING_GIL: Final = (_SIMPLE_LOCAL | _FORWARD_TESTS) | _split(
-    """BINARY_OP BINARY_SUBSCR COMPARE_OP CONTAINS_OP COPY DELETE_ATTR DELETE_SUBSCR LOAD_ATTR LOAD_DEREF
-    LOAD_GLOBAL LOAD_METHOD STORE_ATTR STORE_DEREF STORE_GLOBAL STORE_SUBSCR UNARY_INVERT UNARY_NEGATIVE
-    UNARY_POSITIVE"""
+_KEEPING_GIL: Final = (_SIMPLE_LOCAL | _TESTS) | _split(
+    """BINARY_OP COMPARE_OP CONTAINS_OP COPY DELETE_ATTR DELETE_SUBSCR LOAD_ATTR LOAD_DEREF LOAD_GLOBAL
+    STORE_ATTR STORE_DEREF STORE_GLOBAL STORE_SUBSCR UNARY_INVERT UNARY_NEGATIVE"""
 )
-"""Instructions that do not check the "eval breaker". Since 3.13, CPython marks those that do with
-`HAS_EVAL_BREAK_FLAG` in its header pycore_opcode_metadata.h. Those that build a container are left out,
-because in 3.11 that may start the garbage collector."""
+"""Instructions that do not check the "eval breaker". CPython marks those that do with `HAS_EVAL_BREAK_FLAG`
+in its header pycore_opcode_metadata.h. Leaving one out is safe."""
 
 
 def list_instructions(code: CodeType) -> list[Instruction]:
@@ -154,7 +141,7 @@ def _describe_unknown(original: dis.Instruction) -> Instruction:
 def _describe_known(originals: Sequence[dis.Instruction]) -> Iterator[Instruction]:
     prefixed = _join_prefixes(originals)
     previous = None
-    for first_offset, original in prefixed.items():
+    for original in prefixed.values():
         opname, argument, kind = original.opname, original.argval, _KINDS[original.opname]
         if kind is Kind.RETURN and _returns_none(original, previous):
             kind = Kind.RETURN_NONE
@@ -162,10 +149,9 @@ def _describe_known(originals: Sequence[dis.Instruction]) -> Iterator[Instructio
         if opname in _LOCAL_LOADS or opname in _LOCAL_STORES:
             variables = argument if isinstance(argument, tuple) else (argument,)
         stored = _LOCAL_STORES.get(opname, 0)
-        jumps_back = opname in _BACKWARD_JUMPS or opname in _BACKWARD_TESTS
+        jumps_back = opname in _BACKWARD_JUMPS
         yield Instruction(
-            # Python 3.11 gives the tracer an event only for the first prefix of an instruction.
-            first_offset if sys.version_info < (3, 12) else original.offset,
+            original.offset,
             kind,
             *_find_span(original),
             name=str(argument) if kind in (Kind.READ, Kind.WRITE) else "",
@@ -194,8 +180,6 @@ def _is_iteration(original: dis.Instruction | None) -> bool:
 
 
 def _returns_none(original: dis.Instruction, previous: dis.Instruction | None) -> bool:
-    if original.opname == "RETURN_CONST":
-        return original.argval is None
     # After `return x if found else None`, a jump may bring another value than the previous instruction's.
     if previous is None or original.is_jump_target:
         return False

@@ -146,7 +146,7 @@ class _Search:
         try:
             if not self._difference:
                 self._explore()
-        except (DscheckError, RunTooLong):
+        except DscheckError, RunTooLong:
             if not self._difference:
                 raise
         if self._difference:

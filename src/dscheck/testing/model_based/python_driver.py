@@ -169,7 +169,7 @@ def _needs_initial(create: Callable[..., Any]) -> bool:
     """Return whether the adapter requires a parameter `initial`. An optional one may mean something else."""
     try:
         parameter = read_signature(create).parameters.get(_INITIAL)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     is_named = parameter and parameter.kind in (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
     return bool(parameter and is_named and parameter.default is Parameter.empty)

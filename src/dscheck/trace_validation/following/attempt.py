@@ -98,7 +98,7 @@ class Attempt:
         except KeyboardInterrupt as interrupt:
             self.was_interrupted = True
             self.stop = describe_interrupt(interrupt)
-        except (Restart, HistoryError, NeedsPrecision):
+        except Restart, HistoryError, NeedsPrecision:
             raise
         except BaseException as error:
             # An error of the model or of the user's mapping gets the log's current line, unless it has a

@@ -10,7 +10,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.rules.audits.instrumenting import instrumenting
@@ -57,9 +56,9 @@ def warn_of_set_order(attempt: Attempt, budget: Budget) -> tuple[str, ...]:
 def _find_sites(attempt: Attempt, budget: Budget) -> list[Site]:
     def gets_further(orders: SetOrders) -> bool:
         try:
-            with setting(current_orders, orders):
+            with current_orders.set(orders):
                 other = Attempt(attempt.model, replace(attempt.request, failures={}), budget).run()
-        except (DscheckError, Restart):
+        except DscheckError, Restart:
             return False
         if other.was_interrupted:
             raise KeyboardInterrupt

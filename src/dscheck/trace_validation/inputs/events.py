@@ -170,7 +170,7 @@ class EventReader:
                     time = self._read_time(record, time, where)
                 if readings and request.each:
                     self._check_has_run(record, readings)
-            except (KeyboardInterrupt, Restart):
+            except KeyboardInterrupt, Restart:
                 raise
             except BaseException as error:
                 raise locate_error(error, log.name, where) from error

@@ -105,7 +105,7 @@ class LongItems(Items):
             case ("__len__",):
                 return self._length
             case "__getitem__", index if self._is_index(index):
-                return self[index]
+                return self[int(index)]
             case "__getitem__", slice() as part if call.builtin_class is list and _has_int_bounds(part):
                 return Items(tuple(map(self.__getitem__, range(self._length)[part])))
             case "__setitem__", index, _ if self._is_index(index):
@@ -122,7 +122,7 @@ class LongItems(Items):
             case "extend", items:
                 return self._extend(tuple(items))
             case "__setitem__", index, item if self._is_index(index):
-                number, offset = self._locate(index)
+                number, offset = self._locate(int(index))
                 old = self.chunks[number].items
                 return self._replace(number, (*old[:offset], item, *old[offset + 1 :]))
         end = self._find_popped_end(call)

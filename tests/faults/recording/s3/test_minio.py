@@ -33,7 +33,7 @@ def bucket(loopback_alone: None, tmp_path: Path) -> Iterator[Connection]:
     def try_create() -> bool:
         try:
             return bool(bucket.request("create_bucket"))
-        except (NoEffect, OSError):
+        except NoEffect, OSError:
             return False
 
     server.start()

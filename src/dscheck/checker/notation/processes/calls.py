@@ -34,10 +34,8 @@ from typing import (
     Concatenate,
     Final,
     NamedTuple,
-    ParamSpec,
     Protocol,
     Self,
-    TypeVar,
     cast,
 )
 
@@ -45,7 +43,6 @@ from dscheck._engine import NeedsTracking
 from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.adapters import is_copied_by_value
 from dscheck.checker.notation.codec import pack, unpack
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.marks import REMOTE, Declared, list_remote_methods, mark_of
 from dscheck.checker.notation.messages import Message, format_route
 from dscheck.checker.notation.network import InFlight
@@ -59,10 +56,6 @@ from dscheck.common.errors import ModelError
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
 
-P = ParamSpec("P")
-N = TypeVar("N", bound=Node)
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 _NO_REPLIES: Final = (
     AssertionError,
@@ -77,13 +70,15 @@ _NO_REPLIES: Final = (
 """These exceptions of a remote method end its step. Most are mistakes, which a lost reply must not hide."""
 
 
-class PendingCall(Awaitable[T_co], Protocol):
+class PendingCall[T_coT](Awaitable[T_coT], Protocol):
     """What a call of a @remote method gives a process, which writes `await` or `yield from` before it."""
 
-    def __iter__(self) -> Generator[Any, Any, T_co]: ...
+    def __iter__(self) -> Generator[Any, Any, T_coT]: ...
 
 
-def remote(method: Callable[Concatenate[N, P], T]) -> Callable[Concatenate[N, P], PendingCall[T]]:
+def remote[N: Node, **P, T](
+    method: Callable[Concatenate[N, P], T],
+) -> Callable[Concatenate[N, P], PendingCall[T]]:
     """Mark a method of a node that processes call over a network: ``value = await self.store.get("k")``.
 
     The method runs atomically, as a step of its own, and a `require` in it blocks the call. The caller gets a
@@ -155,7 +150,7 @@ def note_operation(name: str) -> list[str]:
     return outermost.operations
 
 
-def must_await(helper: Callable[P, T]) -> Callable[P, T]:
+def must_await[**P, T](helper: Callable[P, T]) -> Callable[P, T]:
     """Mark a generator that makes remote calls, so that a call without `await` or `yield from` is an error.
 
     An `async def` needs no mark, and gets a warning instead.
@@ -335,8 +330,8 @@ def get_scope() -> CallScope | None:
     return scope if scope is not None and scope.run is current_run() else None
 
 
-def _copy(value: T, context: str) -> T:
-    with setting(is_copied_by_value, True):
+def _copy[T](value: T, context: str) -> T:
+    with is_copied_by_value.set(True):
         return cast(T, unpack(pack(value, context, keeps_sharing=True)))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Collection, Generator, Mapping
 from types import MethodType
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
 from dscheck.checker.notation.actions import Fair, check_fairness
 from dscheck.checker.notation.marks import mark
@@ -15,17 +15,18 @@ from dscheck.common.errors import ModelError
 if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import Process
 
-Method = TypeVar("Method", bound=Callable[..., Any])
 Result = TypeVar("Result")
 
-Steps: TypeAlias = Generator[Any, Any, Result]
+Steps = Generator[Any, Any, Result]
 """The return type of a process, `Steps[None]`, or of a helper with `yield`, such as `Steps[int]`."""
 
 
 @overload
-def process(function: Method) -> Method: ...
+def process[Method: Callable[..., Any]](function: Method) -> Method: ...
 @overload
-def process(*, fair: Fair = ..., fair_at: Mapping[str, Fair] = ...) -> Callable[[Method], Method]: ...
+def process[Method: Callable[..., Any]](
+    *, fair: Fair = ..., fair_at: Mapping[str, Fair] = ...
+) -> Callable[[Method], Method]: ...
 def process(function: Any = None, *, fair: Fair = True, fair_at: Mapping[str, Fair] | None = None) -> Any:
     """Mark a generator or an `async def` as a process: sequential code, with an instance for each argument.
 

@@ -66,7 +66,7 @@ def _has_job(model: Model, process: Process, arguments: Arguments) -> bool | Non
         if process.observe(model, arguments, "line", _find_own_line) == line:
             try:
                 return bool(get_queue(*(arguments if process.is_of_node else (model, *arguments))))
-            except (AttributeError, LookupError, TypeError):  # the guard may test first whether it exists
+            except AttributeError, LookupError, TypeError:  # the guard may test first whether it exists
                 return None
     return None
 

@@ -46,7 +46,8 @@ class Position(NamedTuple):
     name: str | None
     may_step: bool = True
     """Whether the process can go on without a message."""
-    awaited: tuple[type[Message], ...] = ()
+    awaited: tuple[Any, ...] = ()
+    """Classes of messages. mypy would take `type[Message]` for unhashable."""
 
 
 UNNAMED: Final = Position(None)

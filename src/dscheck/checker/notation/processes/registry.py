@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from dscheck.common.errors import ModelError
 
@@ -15,9 +15,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
     from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.notation.run import Collection, Place
-
-Cell = TypeVar("Cell", bound="Place | Collection")
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -87,7 +84,9 @@ def _has_request(paused: Paused) -> bool:
     return any(stack.pending_request for stack in paused.list_stacks())
 
 
-def exclude_processes(variables: Iterable[tuple[Cell, T]]) -> Iterator[tuple[Cell, T]]:
+def exclude_processes[Cell: Place | Collection, T](
+    variables: Iterable[tuple[Cell, T]],
+) -> Iterator[tuple[Cell, T]]:
     """Leave out the variables of processes, to which an implementation or a log has no counterpart."""
     return ((cell, value) for cell, value in variables if not cell.owner.layout.processes.find_owner(cell))
 

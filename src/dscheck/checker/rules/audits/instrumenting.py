@@ -156,7 +156,7 @@ def _instrument(code: CodeType, file: str, names: Names) -> CodeType | None:
     try:
         rewritten = _Rewriter(definition, file, names).rewrite_function()
         instrumented = compile_function(rewritten, code, class_name)
-    except (SyntaxError, RecursionError):
+    except SyntaxError, RecursionError:
         return None
     return instrumented if instrumented.co_freevars == code.co_freevars else None  # it gets the closure
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.key_order import Variation, current_variation
 from dscheck.checker.notation.run import Disabled, running
 from dscheck.checker.rules.instances import STEPS
@@ -31,7 +30,7 @@ def probe_listings(system: CompiledModel, tree: int, state: State, variation: Va
         return 1
     picks: list[int] | None = []
     variation.watches_dicts = is_complete = True
-    with layout.lock, setting(current_variation, variation):
+    with layout.lock, current_variation.set(variation):
         while picks is not None and is_complete:
             run, count = DecodedRun(system.encoding, state, picks), count + 1
             try:

@@ -16,7 +16,6 @@ from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.key_order import Variation, current_variation
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules.runs.tracked_run import observe_state
@@ -84,7 +83,7 @@ class NarrowedOrders:
     def _run(
         self, tree: int, state: State, picks: list[int], orders: dict[Hashable, int]
     ) -> tuple[Footprint, Variation]:
-        with setting(current_variation, variation := Variation(orders)):
+        with current_variation.set(variation := Variation(orders)):
             return self._system.run_narrowed(tree, observe_state(state), picks), variation
 
 

@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain, zip_longest
 from math import inf
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules.audits.allowance import Part, estimate_run
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.runs.footprint import Footprint
 
-T = TypeVar("T")
 _Projections = tuple[Callable[[State], Hashable], set[Hashable]]
 
 SMALL_SEARCH: Final = 3_000
@@ -69,7 +68,7 @@ class Evaluation(NamedTuple):
     branches: tuple[Branch, ...] = ()
 
 
-def interleave(groups: Iterable[Iterable[T]]) -> Iterator[T]:
+def interleave[T](groups: Iterable[Iterable[T]]) -> Iterator[T]:
     """Take the subjects of an audit from all groups in turn, so that a short audit has some of each."""
     return filter(None, chain.from_iterable(zip_longest(*groups)))
 

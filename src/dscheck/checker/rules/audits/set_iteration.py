@@ -3,8 +3,7 @@
 Instrumented code (instrumenting.py) passes whatever it iterates over to a `Site`. Under a `SetOrders`, that
 replaces a set by a list of its members:
 
->>> from dscheck.checker.notation.context import setting
->>> with setting(current_orders, SetOrders({0: 1})):
+>>> with current_orders.set(SetOrders({0: 1})):
 ...     Site("model.py", 7).iterate({"b", "c", "a"}), Site("model.py", 8).bind(list)({2, 1})
 (['c', 'b', 'a'], [1, 2])
 
@@ -262,5 +261,5 @@ def _list_canonically(members: Any) -> list[Any]:
         return list(iter(members))
     try:
         return in_order(members)
-    except (TypeError, ModelError):  # a local set may have members that are not values
+    except TypeError, ModelError:  # a local set may have members that are not values
         return list(members)

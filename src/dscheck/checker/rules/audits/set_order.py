@@ -27,7 +27,6 @@ from sys import maxsize
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from dscheck._engine import Search
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import Place
@@ -413,7 +412,7 @@ def _evaluate(
     is_step = repeater.system.instances[subject.tree].kind in STEPS
     orders = SetOrders(picks, only, is_read_only=not is_step, merges_equal=subject.after is not None)
     try:
-        with setting(current_orders, orders):
+        with current_orders.set(orders):
             return repeater.evaluate(subject), orders
     except CannotSplit:
         raise

@@ -27,7 +27,7 @@ from functools import cached_property
 from threading import Lock, get_ident
 from time import sleep
 from types import CodeType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.classes import describe_class
 from dscheck.checker.notation.precision import NeedsPrecision, call_precisely
@@ -55,7 +55,6 @@ _MIN_FIRST_STEPS = 2
 _MAX_VERSIONS = 8
 _POLL_SECONDS = 0.001
 
-T = TypeVar("T")
 Version = dict[int, Any]
 """The contents of the changed objects at one moment, by their index in `Surroundings._mutables`."""
 
@@ -190,7 +189,7 @@ class Surroundings:
                 for mutable, first in results.watch_rest():
                     self._add(mutable, first, is_frequent=False)
 
-    def watch(self, instance: Instance | None, perform: Callable[..., T], *arguments: Any) -> T:
+    def watch[T](self, instance: Instance | None, perform: Callable[..., T], *arguments: Any) -> T:
         """Perform one run of an instance, or with None many runs, and check the effects outside the state."""
         thread = _gate.enter()
         try:
@@ -344,7 +343,7 @@ class Surroundings:
                 self.restore(current)
 
 
-def run_precisely(function: Callable[[Model], T], model: Model) -> T:
+def run_precisely[T](function: Callable[[Model], T], model: Model) -> T:
     """As `call_precisely`, for a function that runs steps. All attempts start with the same globals."""
 
     def attempt(precise: Model) -> T:

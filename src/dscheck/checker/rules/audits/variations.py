@@ -14,7 +14,6 @@ from collections.abc import Container, Hashable, Iterator
 from math import inf, prod
 from typing import Final
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.key_order import IDENTITY, Decision, Identities, Variation, current_variation
 from dscheck.checker.notation.precision import HolderName, NeedsPrecision, Precision
 from dscheck.checker.rules.audits.listings import probe_listings
@@ -125,7 +124,7 @@ class Comparison:
         if self._probes:
             probe_listings(self._repeater.system, self._subject.tree, self._subject.state, variation)
         self._sharing.is_paused = variation.may_pick_constant  # Python may not have it there
-        with setting(current_variation, variation):
+        with current_variation.set(variation):
             try:
                 evaluation = self._repeater.evaluate(self._subject)
             finally:

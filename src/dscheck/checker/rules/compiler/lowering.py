@@ -378,7 +378,7 @@ class _Lowering:
                 return constant(self._closure[name].cell_contents)
             holder = function.__globals__ if name in function.__globals__ else function.__builtins__
             return constant(restore_builtin(holder[name]))
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             raise NotCompiled(f"{name} is not defined") from None
 
     def _lower_comparison(self, node: ast.Compare) -> Node:

@@ -68,7 +68,7 @@ class CompiledNetwork:
 
     def list_messages(self, slot: Slot, stored: Any) -> tuple[Message, ...]:
         """The slot holds the queue of a channel, or counts the copies of the message that is its key."""
-        messages = stored if self._kind.is_ordered else [slot.place.key] * stored
+        messages: Any = stored if self._kind.is_ordered else [slot.place.key] * stored
         return tuple(map(self._run.intern_message, messages))
 
     def _select(self, classes: Sequence[type[Message]], nodes: Iterable[Node]) -> Selection:
@@ -106,7 +106,7 @@ class CompiledNetwork:
             with recording_raised([]):
                 Node.send(sender, to, message)
             return self._run.sent[-1]
-        except (ModelError, AttributeError):
+        except ModelError, AttributeError:
             raise NotCompiled("it sends an invalid message") from None
         finally:
             self._run.clear()

@@ -260,7 +260,8 @@ class Cells:
             return slot.number_directly(value, key(value))
         if type(slot.values[0]) is Items:
             value = Items(value)
-        return slot.number_directly(value, (type(value), item_keys))
+        cls: type = type(value)
+        return slot.number_directly(value, (cls, item_keys))
 
     def report_new_values(self) -> None:
         for slot in sorted(self._grown, key=attrgetter("number")):

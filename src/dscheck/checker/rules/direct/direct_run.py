@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import repeat
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Packed, call_with_states, encode_key
 from dscheck.checker.notation.held_objects import Bindings
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.runs.slot_run import Effects
     from dscheck.checker.rules.slot import Observation
 
-T = TypeVar("T")
 
 Changes = list[tuple[int, int]]
 """(slot, value code) pairs."""
@@ -93,7 +92,7 @@ class DirectRun(Run):
             attributes["in_flight"] = _memoize(owner.in_flight)
         return attributes
 
-    def call_installed(self, function: Callable[[], T]) -> T:
+    def call_installed[T](self, function: Callable[[], T]) -> T:
         """Call a function, which may run many methods, with this as the current run."""
         owners = list(self._attributes)
         originals = [vars(owner) for owner in owners]
@@ -304,7 +303,7 @@ class DirectRun(Run):
         return known[1](numbers)
 
 
-def _memoize(function: Callable[..., T]) -> Callable[..., T]:
+def _memoize[T](function: Callable[..., T]) -> Callable[..., T]:
     known: dict[bytes, tuple[T, object]] = {}
 
     def call(kind: Any = None, /, **wanted: Any) -> T:

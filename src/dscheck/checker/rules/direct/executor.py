@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Dispatcher, NeedsTracking
 from dscheck.checker.notation.precision import CannotSplit
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.policy import Policy
 
-T = TypeVar("T")
 
 _FREE_JOINS: Final = 512
 _STATES_PER_JOIN: Final = 16
@@ -90,7 +89,7 @@ class Executor:
         for slot in self._run.cells.split_slots:
             slot.limit_joins(_FREE_JOINS + states // _STATES_PER_JOIN)
 
-    def _call_installed(self, function: Callable[[], T]) -> T:
+    def _call_installed[T](self, function: Callable[[], T]) -> T:
         """Call a function, while the model's variables are read from the cells."""
         run, layout = self._run, self._system.model.layout
         for cells in run.all_cells:

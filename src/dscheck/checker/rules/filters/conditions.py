@@ -73,7 +73,7 @@ class Condition:
                 if len(_sequence(_descend(element, path))) != length:
                     return False  # unpacking it would raise
             return not _truth(self._test(element, operands))
-        except (_Undecided, LookupError, ArithmeticError, TypeError, AttributeError):
+        except _Undecided, LookupError, ArithmeticError, TypeError, AttributeError:
             return False
 
     def _bind(self, target: ast.expr, path: tuple[int, ...]) -> None:

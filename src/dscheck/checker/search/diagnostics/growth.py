@@ -14,7 +14,7 @@ from collections.abc import Iterable, Sequence, Sized
 from dataclasses import fields, is_dataclass
 from enum import Flag
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Packed, list_children
 from dscheck.checker.notation.classes import is_record
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.run import Place
     from dscheck.checker.rules.system import System
 
-T = TypeVar("T")
 
 _MAX_IGNORED_SIZE: Final = 10
 """Sizes up to this are never reported, nor sizes up to the largest parameter, which may be their bound."""
@@ -194,7 +193,7 @@ def _measure_objects(root: object) -> int:
     return max(sizes)
 
 
-def _sample(items: Sequence[T], size: int = _MAX_SAMPLE_SIZE) -> Sequence[T]:
+def _sample[T](items: Sequence[T], size: int = _MAX_SAMPLE_SIZE) -> Sequence[T]:
     """Return evenly spaced items, including the last."""
     stride = len(items) // size + 1
     return items[::-stride]

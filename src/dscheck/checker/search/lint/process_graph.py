@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.processes.instances import ProcessPlace
     from dscheck.checker.rules.system import System
 
-T = TypeVar("T", bound=Hashable)
 
 MAX_STATES: Final = 20_000
 """A larger graph is not built, even on request."""
@@ -39,7 +38,7 @@ class Move(NamedTuple):
     """Whether it changes a variable or the network. A budget does not count."""
 
 
-def find_reachable(starts: Iterable[T], edges: Mapping[T, Iterable[T]]) -> set[T]:
+def find_reachable[T: Hashable](starts: Iterable[T], edges: Mapping[T, Iterable[T]]) -> set[T]:
     reached = set(starts)
     pending = list(reached)
     while pending:

@@ -17,7 +17,6 @@ from threading import Lock
 from types import FrameType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.context import setting
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import call_model_method
 from dscheck.common.user_frames import is_dscheck
@@ -73,7 +72,7 @@ def collecting_unawaited() -> Iterator[None]:
     depth = sys.get_coroutine_origin_tracking_depth()
     try:
         sys.set_coroutine_origin_tracking_depth(max(depth, 1))
-        with setting(_dropped, set()):
+        with _dropped.set(set()):
             yield
     finally:
         sys.set_coroutine_origin_tracking_depth(depth)

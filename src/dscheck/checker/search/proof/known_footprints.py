@@ -175,7 +175,7 @@ class KnownFootprints:
         system.python_calls += 1
         try:
             footprint = system.run(tree, observe, picks, state)
-        except (HiddenState, NeedsPrecision):  # no footprint is reliable
+        except HiddenState, NeedsPrecision:  # no footprint is reliable
             raise
         except ModelError as error:  # the state may be unreachable, so treat misuse like any other exception
             return Rule(tree, tuple(observations.values()), tuple(picks), error=error), None

@@ -21,7 +21,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Report
 from dscheck.checker.notation.copies import CopyMismatch
@@ -53,8 +53,6 @@ if TYPE_CHECKING:
     from dscheck.checker.search.reduction.sampled_states import SampledStates
     from dscheck.checker.search.request import Request
 
-
-R = TypeVar("R")
 
 _SUPPORTED_KINDS: Final = (
     "action",
@@ -155,7 +153,7 @@ class SymmetryReduction:
         """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
         try:
             yield
-        except (NotSymmetric, HiddenState, NeedsPrecision, CopyMismatch, CheckpointError, ClusterError):
+        except NotSymmetric, HiddenState, NeedsPrecision, CopyMismatch, CheckpointError, ClusterError:
             raise
         except Exception as error:
             if not self.classes:
@@ -166,7 +164,7 @@ class SymmetryReduction:
             self.has_failed = type(error) not in (NotPermutable, RuntimeError)
             self._refuse(str(error))
 
-    def accept_or_refine(self, system: System, search: Search | None, report: R) -> R | None:
+    def accept_or_refine[R](self, system: System, search: Search | None, report: R) -> R | None:
         """Return the report, or None if the search must restart because the classes have changed."""
         # Other searches, such as the symbolic one, have other types of report, and are never reduced.
         if not isinstance(report, Report):

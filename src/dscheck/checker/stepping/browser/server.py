@@ -156,7 +156,7 @@ class _Handler(BaseHTTPRequestHandler):
             if not 0 <= length <= _MAX_BODY_BYTES:
                 raise BadCommand(f"a request may have up to {_MAX_BODY_BYTES >> 20} MiB")
             return json.loads(self.rfile.read(length))
-        except (ValueError, RecursionError, OSError):
+        except ValueError, RecursionError, OSError:
             raise BadCommand("the request must be JSON, with a Content-Length") from None
 
     def _reply(self, status: HTTPStatus, text: str, content_type: str = "text/plain") -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from html import escape
 from itertools import groupby, islice, zip_longest
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
 
-
-T = TypeVar("T")
 
 _NODES_PER_TABLE: Final = 3
 
@@ -160,7 +158,7 @@ def build_tables(variables: Iterable[tuple[str, str]]) -> Iterator[dict[str, Any
             yield {"owners": owners, "rows": rows}
 
 
-def _batched(items: Iterable[T], size: int) -> Iterator[list[T]]:
+def _batched[T](items: Iterable[T], size: int) -> Iterator[list[T]]:
     rest = iter(items)
     while batch := list(islice(rest, size)):
         yield batch

@@ -10,6 +10,7 @@ from __future__ import annotations
 import heapq
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from importlib import import_module
 from itertools import chain, combinations, islice
 from typing import Final, NamedTuple
 
@@ -17,7 +18,6 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
-from dscheck.common.lazy import load_module
 from dscheck.common.limits import Budget
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.linearizability.refutation import windows
@@ -120,7 +120,7 @@ class Prover:
 def choose_relaxation(history: History, rows: Rows, specification: Specification) -> Relaxation | None:
     history, rows, specification = recognise(history, rows, specification) or (history, rows, specification)
     module, _, name = get_exact_type(specification).relaxation.partition(":")
-    declared: type[Relaxation] = getattr(load_module(f"{__package__}.{module}"), name)
+    declared: type[Relaxation] = getattr(import_module(f"{__package__}.{module}"), name)
     relaxation = declared(history, rows, specification)
     return relaxation if len(rows) and relaxation.is_applicable() else None
 

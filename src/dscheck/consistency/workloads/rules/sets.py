@@ -106,8 +106,9 @@ class _Elements:
             return
         rows, read = np.concatenate([self._adds, self._reads]), self._last_absent[missed[0]]
         source = rows[history.returned[rows] == self._known_at[missed[0]]][0]
+        element = self._format(int(self._codes[missed[0]]))
         sentence = (
-            f"{self._format(self._codes[missed[0]])} was {'read' if source in self._reads else 'added'} by "
+            f"{element} was {'read' if source in self._reads else 'added'} by "
             f"{format_transaction(history, source)}, but {which_read} read, of "
             f"{format_transaction(history, read)}, lacks it"
         )

@@ -211,7 +211,7 @@ def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
     remedy = f"skip them with {format_option('ignore_lines', 'REGEX')}"
     yield count_omission(count - len(similar), "row", "without an operation", remedy=remedy)
     if len(similar):
-        reason = f"a function in another field, first on line {table.lines[similar[0]]:,}"
+        reason = f"a function in another field, first on line {table.lines[int(similar[0])]:,}"
         remedy = f"read them with a mapping, or {remedy}"
         yield count_omission(len(similar), "row", reason, remedy=remedy, may_hide=True)
 

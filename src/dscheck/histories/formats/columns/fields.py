@@ -133,8 +133,8 @@ class Field:
         return parsed
 
     def parse(self, read: Callable[[Any], Any], dtype: npt.DTypeLike = object) -> npt.NDArray[Any]:
-        parsed: npt.NDArray[Any] = np.fromiter(self.parse_distinct(read), dtype)
-        return parsed[self.cells.codes]
+        parsed = np.fromiter(self.parse_distinct(read), dtype)
+        return parsed[self.cells.codes]  # type: ignore[no-any-return]
 
     def line(self, row: int) -> int:
         return int(self.lines[row])

@@ -14,7 +14,7 @@ import socket
 from collections.abc import Generator, Mapping
 from contextlib import ExitStack, suppress
 from secrets import token_hex
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import psycopg
 from psycopg import pq
@@ -27,7 +27,6 @@ _OPTIONS: Final = "user=postgres dbname=postgres hostaddr='' sslmode=disable gss
 """They override the environment, which could send libpq elsewhere."""
 _CHUNK_BYTES: Final = 1 << 15
 """Small enough to fit into an empty Unix socket, so that a write to libpq never blocks."""
-_Result = TypeVar("_Result")
 
 
 class _Relay:
@@ -63,7 +62,7 @@ class _Relay:
 class _Connection(psycopg.Connection[Any]):
     relay: _Relay
 
-    def wait(self, gen: Generator[Wait, Ready | int, _Result], *_: Any, **__: Any) -> _Result:
+    def wait[Result](self, gen: Generator[Wait, Ready | int, Result], *_: Any, **__: Any) -> Result:
         """Run one of psycopg's operations, in place of psycopg's own loop, which waits in real time.
 
         The operation is a generator. It yields what it waits for: to write (`Wait.W`), to read, or either. It
@@ -80,7 +79,7 @@ class _Connection(psycopg.Connection[Any]):
                     self.relay.wait()
                     wanted = gen.send(Ready.R)
         except StopIteration as end:
-            result: _Result = end.value
+            result: Result = end.value
             return result
 
     def close(self) -> None:

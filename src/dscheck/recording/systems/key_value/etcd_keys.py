@@ -87,7 +87,7 @@ class EtcdKeys(KeySpace):
         try:
             with closing(self.connect(self._admin_node)) as connection:
                 return self.request(connection, f"/v3/{path}", body)
-        except (NoEffect, OSError, HTTPException):
+        except NoEffect, OSError, HTTPException:
             self._admin_node = (self._admin_node + 1) % len(self.endpoints)
             raise
 
@@ -165,6 +165,6 @@ class EtcdKeys(KeySpace):
                 is_end = name != "key" and part[name] in (encode(""), select_prefix(self.prefix)["range_end"])
                 if not is_end and not decode(part[name]).startswith(self.prefix):
                     return False
-        except (TypeError, ValueError):  # not base64
+        except TypeError, ValueError:  # not base64
             return False
         return all(map(self._has_only_own_keys, part.values()))

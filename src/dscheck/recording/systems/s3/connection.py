@@ -99,7 +99,7 @@ class Connection:
             reply: dict[str, Any] = getattr(self._client, method)(Bucket=self._settings.bucket, **parameters)
             if "Body" in reply:
                 reply["Body"] = reply["Body"].read()
-        except (ReplyError, DscheckError):
+        except ReplyError, DscheckError:
             # A server that refuses a write may leave its body unread, and then hang up during the next
             # request. So that request gets a new connection.
             if "Body" in parameters:

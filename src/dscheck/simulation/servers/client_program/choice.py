@@ -74,7 +74,7 @@ def uses_open_connection(system: type[System]) -> bool:
 def _list_nodes(module: ModuleType) -> list[ast.AST]:
     try:
         tree = parse_text(inspect.getsource(module))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return []
     return list(ast.walk(tree)) if tree else []
 

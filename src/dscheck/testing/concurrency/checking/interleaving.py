@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import groupby
 from pathlib import Path
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.checking.relevance import select_relevant
 from dscheck.testing.concurrency.scheduling.actors import Actor
@@ -28,7 +28,6 @@ INTERPRETER: Final = f"CPython {sys.version_info.major}.{sys.version_info.minor}
 SWITCH_NOTE: Final = f"* With the GIL, {INTERPRETER} does not switch threads here; a free-threaded build can."
 """It explains the mark `(resumed*)`."""
 
-_T = TypeVar("_T")
 _SHORT_LINES: Final = 18
 _MAX_LINES_PER_SLICE: Final = 10
 _MAX_SLICES: Final = 24
@@ -147,7 +146,7 @@ def _abridge_lines(lines: Sequence[ExecutedLine]) -> Iterator[ExecutedLine | int
         yield from part if is_kept else _abridge(part, _MAX_LINES_PER_SLICE)
 
 
-def _abridge(items: Sequence[_T], limit: int) -> list[_T | int]:
+def _abridge[T](items: Sequence[T], limit: int) -> list[T | int]:
     """Return the items. If there are too many, the middle ones are replaced by their number.
 
     A single item beyond the limit is kept, since the number would take a line too.

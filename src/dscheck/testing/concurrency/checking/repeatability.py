@@ -34,8 +34,8 @@ from dscheck.testing.concurrency.objects.variations import (
 from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.call_inputs import Site
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.concurrency.scheduling.gated_threads import use_other_threads
 from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.thread_pool import use_other_threads
 
 _SAMPLES: Final = 8
 """Once two runs have differed, this many show how the values vary."""

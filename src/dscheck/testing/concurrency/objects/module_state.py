@@ -39,7 +39,7 @@ from types import (
     ModuleType,
     SimpleNamespace,
 )
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
 from dscheck.testing.concurrency.objects.introspection import (
@@ -49,8 +49,6 @@ from dscheck.testing.concurrency.objects.introspection import (
     is_under_test,
 )
 from dscheck.testing.concurrency.objects.operations import Program
-
-_T = TypeVar("_T")
 
 _MISSING: Final = object()
 _BASE_CONTAINERS: Final = (dict, list, set, deque)
@@ -336,7 +334,7 @@ class ModuleState:
             else:
                 self.kept |= labels
 
-    def run_checked(self, run: Callable[[], _T], are_alike: Callable[[_T, _T], bool]) -> _T:
+    def run_checked[T](self, run: Callable[[], T], are_alike: Callable[[T, T], bool]) -> T:
         """Return the result of `run`, and check that undoing its first uses did no harm.
 
         If a variable was undone for the first time, `run` is repeated. If it then raises or gives a different

@@ -5,7 +5,7 @@
 * `scheduling_points`: the instructions before which threads may switch.
 * `virtual_time`: the clock of a run.
 * `call_inputs`: a call's random values and clock readings.
-* `threads`: runs one thread at a time, on those of `thread_pool`.
+* `threads`: runs one thread at a time, on those of `gated_threads`.
 * `tasks`: the event loop, which does the same for asyncio callbacks.
 * `executed_lines`: the log of a run.
 * `gil`: marks the switches in that log that CPython would not make.

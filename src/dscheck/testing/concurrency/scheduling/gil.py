@@ -1,6 +1,6 @@
 """Recognises the thread switches that CPython does not make while it has the GIL.
 
-The scheduler may preempt a thread before any access to shared state. CPython 3.11 to 3.15 hands over the GIL
+The scheduler may preempt a thread before any access to shared state. CPython hands over the GIL
 only where it checks its "eval breaker": on entering a function, at a backward jump, and after a call into C
 (`CHECK_EVAL_BREAKER` or `_CHECK_PERIODIC` in its source). C code may also release the GIL itself.
 
@@ -18,7 +18,7 @@ from __future__ import annotations
 import sys
 from collections import deque
 from types import FrameType, ModuleType, WrapperDescriptorType
-from typing import Final
+from typing import Any, Final
 
 from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.outlines import Outline
@@ -32,7 +32,7 @@ _MAX_OBJECTS: Final = 5_000
 
 
 def has_gil() -> bool:
-    return getattr(sys, "_is_gil_enabled", lambda: True)()
+    return sys._is_gil_enabled()
 
 
 class SwitchLog:
@@ -74,7 +74,7 @@ def _may_reach_extension(frame: FrameType) -> bool:
     Operands come from its variables, by the attribute names that it mentions and through containers.
     """
     names = frame.f_code.co_names
-    pending = [*frame.f_locals.values(), *map(frame.f_globals.get, names)]
+    pending: list[Any] = [*frame.f_locals.values(), *map(frame.f_globals.get, names)]
     seen: dict[int, object] = {}
     while pending:
         if id(value := pending.pop()) in seen:

@@ -24,7 +24,7 @@ from itertools import islice
 from math import inf
 from random import Random
 from types import FrameType
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
@@ -33,7 +33,6 @@ from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingP
 Schedule = tuple[tuple[int, int], ...]
 """The deviations from the default scheduler: pairs of a choice's index and the option to take there."""
 
-_Run = TypeVar("_Run")
 
 PREEMPTION_BOUND = 2
 _MAX_DEVIATIONS: Final = 20
@@ -155,8 +154,8 @@ class PriorityChoices(GuidedChoices):
         return self.limit(actors.index(max(ready, key=self._priorities.__getitem__)))
 
 
-def explore_schedules(
-    run: Callable[[Choices], _Run],
+def explore_schedules[Run](
+    run: Callable[[Choices], Run],
     max_runs: int,
     *,
     max_single: int = 0,
@@ -165,7 +164,7 @@ def explore_schedules(
     bound: int = PREEMPTION_BOUND,
     create: Callable[[Schedule], Choices] = Choices,
     on_complete: Callable[[float], None] = lambda preemptions: None,
-) -> Iterator[_Run]:
+) -> Iterator[Run]:
     """Run the schedules with 0 to `bound` preemptions, in that order, then some by PCT. Yield each result.
 
     Args:

@@ -106,9 +106,9 @@ class TraceScope:
         A schedule is a list of choices, one for each scheduling point. A new name adds points, so earlier
         schedules lose their meaning, and the search restarts whenever this set grows.
 
-        Since Python 3.12, the tracer may get no events for the instructions of a function's first call. Later
-        calls then have more points, which also needs a restart. So in those versions the tracer adds the
-        `location` of each called function to this set too.
+        The tracer may get no events for the instructions of a function's first call. Later calls then have
+        more points, which also needs a restart. So the tracer adds the `location` of each called function to
+        this set too.
         """
         self.module_state = ModuleState()
         self.used_names: dict[str, None] = {}

@@ -36,6 +36,7 @@ from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.budget import RunTooLong, convert_steps
 from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor, Role, current_actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.concurrency.scheduling.gated_threads import GatedThread
 from dscheck.testing.concurrency.scheduling.gil import SwitchLog
 from dscheck.testing.concurrency.scheduling.long_calls import (
     LONG_CALL_STEPS,
@@ -46,7 +47,6 @@ from dscheck.testing.concurrency.scheduling.long_calls import (
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import ATOMIC_FUNCTIONS, TraceScope
 from dscheck.testing.concurrency.scheduling.stack_frames import find_location, get_package
-from dscheck.testing.concurrency.scheduling.thread_pool import PooledThread
 from dscheck.testing.concurrency.scheduling.virtual_time import VirtualClock
 
 _UNWIND_SECONDS: Final = 1.0
@@ -389,8 +389,8 @@ class ScheduledThread:
             self.gate.acquire()
             return
         with leave_scheduler():  # starting a real thread waits for an event
-            self._worker = PooledThread.acquire(partial(self._run, body))
-        self.ident, self.gate = self._worker.ident or 0, self._worker.gate
+            thread = GatedThread.acquire(partial(self._run, body))
+        self.ident, self.gate = thread.ident or 0, thread.gate
 
     def _run(self, body: Action) -> None:
         self.running[self.ident] = self
@@ -401,7 +401,6 @@ class ScheduledThread:
             self.scheduler.fail(error)
         finally:
             del self.running[self.ident]
-            self._worker.release()
             self.scheduler.finish(self)
 
     def wait(
@@ -466,8 +465,7 @@ class ScheduledThread:
         on_instruction = scheduler.choices.on_instruction
         repeated = self._repeated_lines[id(code)]
         # A function's first call may lack opcode events; see `TraceScope.written_names`.
-        if sys.version_info >= (3, 12):
-            written.add(points.location)
+        written.add(points.location)
         if lines is not None and not scheduler.is_over:
             self._log_if_resumed(frame, lines)
 
@@ -525,11 +523,7 @@ class ScheduledThread:
         if call.is_slice_over:
             self.scheduler.end_slice(self)
         if call.samples and self.is_preemptible and call.is_spinning(frame, loop_heads):
-            try:
-                self.wait(never, _SPIN_SECONDS, is_sleep=True)
-            finally:
-                # Reading this refreshes the copy of the variables, which other threads may have changed.
-                frame.f_locals  # noqa: B018 - before Python 3.13, stale variables would be written back
+            self.wait(never, _SPIN_SECONDS, is_sleep=True)
         return has_points
 
     def _trace_atomic_call(self, frame: FrameType, event: str, _: Any) -> Any:
@@ -563,10 +557,10 @@ def leave_scheduler() -> Iterator[None]:
 
 
 def _takes_next_job(frame: FrameType) -> bool:
-    # Since Python 3.12, an executor's worker first calls `get_nowait`, and `get` only if that has found
-    # nothing. A switch before both would multiply the sequential runs, and give no other result.
+    # An executor's worker first calls `get_nowait`, and `get` only if that has found nothing.
+    # A switch before both would multiply the sequential runs, and give no other result.
     caller = frame.f_back and frame.f_back.f_code
-    is_retry = caller is _worker.__code__ and "get_nowait" in _worker.__code__.co_names
+    is_retry = caller is _worker.__code__
     return frame.f_code in _QUEUE_READS and not is_retry
 
 

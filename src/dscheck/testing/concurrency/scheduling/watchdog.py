@@ -115,15 +115,8 @@ def _abandon_at_next_instruction(*_: object) -> NoReturn:
 
 
 def raise_in(thread: int, error: type[BaseException]) -> None:
-    """Raise an exception in another thread, as soon as it runs Python code again.
-
-    A thread that is blocked in C may never do so. The interpreter's flag for a pending exception then stays
-    set, and in Python 3.11 that makes traced code hang. Delivering such an exception to any thread clears the
-    flag. So this thread sends one to itself too, and ignores it.
-    """
-    with suppress(error):
-        for ident in (thread, get_ident()):
-            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(error))
+    """Raise an exception in another thread, as soon as it runs Python code again."""
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(error))
 
 
 def _abandon(_: int, frame: FrameType | None) -> None:

@@ -17,7 +17,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import product
 from random import Random
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.testing.concurrency.budget import Budget, Work
 from dscheck.testing.concurrency.checking.repeatability import NondeterminismError
@@ -38,7 +38,6 @@ from dscheck.testing.concurrency.search.programs import is_failing
 from dscheck.testing.concurrency.search.races import Case, CaseFailed, Race
 from dscheck.testing.concurrency.search.streams import Stream
 
-_T = TypeVar("_T")
 Check = Callable[[Case], Stream]
 _RUNS_PER_TURN: Final = 3
 _MAX_FOLLOW_UPS: Final = 2
@@ -82,7 +81,7 @@ class Racer:
                 for _ in check(case):
                     turns += 1
                     yield
-            except (SetupBlockedError, NondeterminismError):
+            except SetupBlockedError, NondeterminismError:
                 # With a setup, the error is taken to mean that the state cannot be reached reliably, and only
                 # this case is given up.
                 if not self._prober.build_program(*case).setup:
@@ -174,10 +173,10 @@ class Racer:
         ordered = sorted(self._shuffle(list(points)), key=lambda point: frequencies[point.instruction])
         return [point.preemption for point in ordered]
 
-    def _shuffle(self, items: Sequence[_T]) -> list[_T]:
+    def _shuffle[T](self, items: Sequence[T]) -> list[T]:
         return self._random.sample(items, len(items))
 
-    def _take_turns(self, run: Callable[[_T], object], items: Sequence[_T]) -> Stream:
+    def _take_turns[T](self, run: Callable[[T], object], items: Sequence[T]) -> Stream:
         for number, item in enumerate(items):
             if number and number % _RUNS_PER_TURN == 0:
                 yield

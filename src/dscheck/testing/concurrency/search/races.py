@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import groupby
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -17,8 +17,6 @@ from dscheck.testing.concurrency.search.findings import ProgramFailed
 from dscheck.testing.concurrency.search.pairs import PairChoices, Preemption
 from dscheck.testing.concurrency.search.probes import Prefix, Prober
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
-
-_C = TypeVar("_C", bound=Choices)
 
 
 class Case(NamedTuple):
@@ -74,7 +72,7 @@ class Race:
         self._sequential_runs: list[tuple[PairChoices, list[object]]] = []
         """The run in which client 1 goes first and the one in which client 2 does, each with its outcomes."""
 
-    def check(self, choices: _C) -> _C:
+    def check[C: Choices](self, choices: C) -> C:
         """Run a schedule. During shrinking, this may raise CaseFailed."""
         try:
             self._checker.check_schedule(self._program_check, choices)

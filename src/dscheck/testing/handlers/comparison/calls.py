@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from dscheck.common.formatting import format_times
 from dscheck.testing.handlers.comparison.effects import Call, Effect, count_effects, find_idempotency_key
@@ -19,8 +19,6 @@ from dscheck.testing.handlers.comparison.patterns import PatternBuilder
 from dscheck.testing.handlers.comparison.values import EMPTY, Value, build_bag
 
 _MAX_SHOWN: Final = 4
-_Order = TypeVar("_Order")
-"""Stands for the results and the data of a serial order."""
 
 
 class CallDifference(NamedTuple):
@@ -38,20 +36,22 @@ class _Pattern(NamedTuple):
     """For each name, a pattern for the bag of its calls' arguments."""
 
 
-class SerialCalls(Generic[_Order]):
+class SerialCalls[Order]:
+    """`Order` stands for the results and the data of a serial order."""
+
     def __init__(self, is_ignored: Callable[[str], bool]) -> None:
         self.names: set[str] = set()
         """Those whose calls were compared."""
         self.excused: set[str] = set()
         """The names that seem harmless, and that some run has called more often than any serial order."""
         self._is_ignored = is_ignored
-        self._patterns: list[tuple[_Order, _Pattern]] = []
+        self._patterns: list[tuple[Order, _Pattern]] = []
         self._most: Counter[str] = Counter()
         """The most calls of each name in a serial run."""
         self._known: dict[str, set[Value]] = defaultdict(set)
         """For each name, the patterns of single calls in all serial orders."""
 
-    def add(self, base: Outcome, probe: Outcome, order: _Order) -> None:
+    def add(self, base: Outcome, probe: Outcome, order: Order) -> None:
         for run in base, probe:
             self._most |= Counter({name: len(calls) for name, calls in self._group(run).items()})
         firsts, seconds = self._select_compared(base), self._select_compared(probe)
@@ -64,7 +64,7 @@ class SerialCalls(Generic[_Order]):
             self._known[name] |= {builder.build(one.arguments, other.arguments, name) for one, other in pairs}
         self._patterns.append((order, _Pattern(firsts, arguments)))
 
-    def compare(self, run: Outcome, has_data_of: Callable[[_Order], bool]) -> list[CallDifference]:
+    def compare(self, run: Outcome, has_data_of: Callable[[Order], bool]) -> list[CallDifference]:
         """Return the differences, at most one for each name.
 
         Args:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Set
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 MAX_WORK: Final = 200_000
 """The number of alternatives that one search may examine."""
@@ -29,8 +29,8 @@ class Choice(NamedTuple):
     alternatives: list[list[Constraint]]
 
 
-Constraint: TypeAlias = Binding | Choice
-_Renaming: TypeAlias = dict[tuple[str, Hashable, Hashable], Hashable]
+type Constraint = Binding | Choice
+type _Renaming = dict[tuple[str, Hashable, Hashable], Hashable]
 """Has the value of each name, and the name of each value."""
 
 

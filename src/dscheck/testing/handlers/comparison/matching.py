@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Set
 from dataclasses import dataclass
 from numbers import Number
-from typing import Final, TypeAlias
+from typing import Final
 
 from dscheck.testing.handlers.comparison.constraints import Binding, Choice, Constraint
 from dscheck.testing.handlers.comparison.holes import (
@@ -26,7 +26,7 @@ from dscheck.testing.handlers.comparison.values import Bag, Node, Value, pair_it
 
 _MAX_ID_DISTANCE: Final = 1000
 """A number that is this close to that of the base may be a new id, even if other data has it too."""
-_Candidates: TypeAlias = list[dict[int, list[Constraint]]]
+type _Candidates = list[dict[int, list[Constraint]]]
 """For each pattern, the indices of the values that match it, with the constraints."""
 
 

@@ -7,13 +7,12 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import partial
-from typing import TypeAlias
 
 from dscheck.testing.handlers.comparison.outcomes import freeze
 from dscheck.testing.handlers.comparison.values import EMPTY, ENTRY, Bag, Node, Value, build_record
 from dscheck.testing.handlers.databases.base import Table
 
-_Row: TypeAlias = Mapping[str, object]
+type _Row = Mapping[str, object]
 
 
 def name_tables(tables: Sequence[Table]) -> dict[str, Table]:

@@ -6,11 +6,11 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple, TypeAlias, TypeGuard
+from typing import Final, NamedTuple, TypeGuard
 
 from dscheck.testing.handlers.comparison.times import ISO_TIME
 
-Value: TypeAlias = Hashable
+type Value = Hashable
 
 ENTRY: Final = "dict entry"
 """The kind of a `Node` that has a key and its value."""

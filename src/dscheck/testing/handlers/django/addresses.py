@@ -41,8 +41,8 @@ def get_vendor(database: Database) -> str:
 def find_database(entry: Mapping[str, Any]) -> Database | None:
     """Return the database of dscheck that an entry names, if any."""
     address = read_address(entry)
-    database: Database
-    for database in open_databases:
+    databases: list[Database] = open_databases
+    for database in databases:
         if get_vendor(database) == "sqlite":
             is_named = database.path in address.name  # the name may be a URI
         else:

@@ -123,7 +123,7 @@ class Group:
             async with isolate_sync_calls() if isinstance(self._scheduler, RelayScheduler) else nullcontext():
                 result = function if inspect.isawaitable(function) else function()
                 handler.result = await result if inspect.isawaitable(result) else result
-        except (GeneratorExit, KeyboardInterrupt):
+        except GeneratorExit, KeyboardInterrupt:
             raise
         except BaseException as error:
             handler.error = error

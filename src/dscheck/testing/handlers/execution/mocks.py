@@ -130,7 +130,7 @@ def _spell_name(caller: FrameType, own_name: str) -> str:
         source = "".join(lines).encode()
         end = len(source) - len(lines[-1].encode()) + (position.end_col_offset or 0)
         call = ast.parse(b"(" + source[position.col_offset : end] + b")", mode="eval").body
-    except (SyntaxError, ValueError, IndexError):
+    except SyntaxError, ValueError, IndexError:
         return own_name
     spelled = ast.unparse(call.func).removeprefix("self.") if isinstance(call, ast.Call) else ""
     is_dotted = all(part.isidentifier() for part in spelled.split("."))

@@ -19,8 +19,8 @@ from functools import partial
 from time import sleep
 from typing import Final
 
+from dscheck.testing.concurrency.scheduling.gated_threads import GatedThread
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling.thread_pool import PooledThread
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, ScheduledThread
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.relay import Link, get_relay
@@ -38,7 +38,7 @@ def list_outside_threads() -> list[str]:
     return [
         thread.name
         for thread in threading.enumerate()
-        if thread not in own and not isinstance(thread, PooledThread | threading._DummyThread)
+        if thread not in own and not isinstance(thread, GatedThread | threading._DummyThread)
     ]
 
 
@@ -166,7 +166,7 @@ class RelayScheduler(RequestScheduler):
                 step.end("the connection is closed")
             else:
                 step.end(request.result, request.footprint)
-        except (Crashed, ReplyLost, Abandoned):
+        except Crashed, ReplyLost, Abandoned:
             return False
         except Exception as error:
             self.fail(error)

@@ -103,7 +103,7 @@ def _read_thread(task: str) -> _Thread | None:
             status = os.read(descriptor, _STATUS_SIZE)
         finally:
             os.close(descriptor)
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return None
     state = status.partition(b"\nState:\t")[2][:1]
     return _Thread(state in _SLEEPING_OR_ENDED, status.partition(b"\nvoluntary_ctxt_switches:")[2])

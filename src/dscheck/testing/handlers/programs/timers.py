@@ -56,7 +56,7 @@ def read_timeout(task: str) -> float:
         with open(f"{task}/syscall", "rb", buffering=0) as file:
             number, *arguments = (int(word, 0) for word in file.read().split())
         return _decode_timeout(task, _NAMES.get(number, ""), arguments)
-    except (OSError, ValueError, struct.error):  # it has woken up or ended, or its user is another
+    except OSError, ValueError, struct.error:  # it has woken up or ended, or its user is another
         return inf
 
 

@@ -117,7 +117,7 @@ class AsyncGenerator(Nested):
     async def aclose(self) -> None:
         try:
             await self._resume(None, GeneratorExit())
-        except (GeneratorExit, StopAsyncIteration):
+        except GeneratorExit, StopAsyncIteration:
             return
         raise RuntimeError("async generator ignored GeneratorExit")
 

@@ -7,7 +7,6 @@ asyncio's classes are refused.
 from __future__ import annotations
 
 import asyncio
-import sys
 from asyncio import CancelledError, InvalidStateError
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, ClassVar
@@ -160,7 +159,7 @@ class Gathering(Watcher):
         self._early_readers: tuple[Task, ...] = ()
         """The task of each turn in which it was ending, if that task may look at it again."""
         super().__init__(children)
-        if sys.version_info >= (3, 12) and self.has_outcome and self._count_callbacks() == 1:
+        if self.has_outcome and self._count_callbacks() == 1:
             self.deliver()
 
     def notice(self, child: Future) -> None:
@@ -312,7 +311,7 @@ class Task(Future):
         return self._cancellations
 
     def uncancel(self) -> int:
-        is_withdrawn = self._cancellations == 1 and sys.version_info >= (3, 13)
+        is_withdrawn = self._cancellations == 1
         if is_withdrawn and not self._choose_whether_sleep_is_cancelled():
             self.must_cancel, self._message = False, None
         self._cancellations = max(self._cancellations - 1, 0)

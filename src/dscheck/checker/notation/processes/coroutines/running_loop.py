@@ -16,7 +16,7 @@ from itertools import takewhile
 from threading import RLock
 from traceback import walk_stack
 from types import FrameType, FunctionType, MethodType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from dscheck.checker.notation.code_index.contents import walk_contents
 from dscheck.checker.notation.code_index.libraries import find_module, find_package
@@ -38,8 +38,6 @@ from dscheck.checker.notation.run import require_run
 from dscheck.common.errors import ModelError
 from dscheck.common.user_frames import is_user_code
 
-T = TypeVar("T")
-
 _TIMEOUT_MODULES: Final = ("asyncio.timeouts", "async_timeout")
 """These use the loop's clock only to compute a deadline."""
 _SCHEDULING: Final = ("call_soon", "call_soon_threadsafe", "call_later", "call_at", "create_task")
@@ -48,7 +46,7 @@ _lock: Final = RLock()
 """asyncio allows a loop one task at a time, but two engines may search side by side."""
 
 
-def run_in_turn(turn: CurrentTurn, function: Callable[[], T]) -> T:
+def run_in_turn[T](turn: CurrentTurn, function: Callable[[], T]) -> T:
     """Call a function as the code of a task. No other run sees the context variables that it sets."""
     context = copy_context()
     try:
@@ -60,7 +58,7 @@ def run_in_turn(turn: CurrentTurn, function: Callable[[], T]) -> T:
                 variable.set(value)
 
 
-def _call(turn: CurrentTurn, function: Callable[[], T]) -> T:
+def _call[T](turn: CurrentTurn, function: Callable[[], T]) -> T:
     current_turn.set(turn)
     result = function()
     turn.check_context()

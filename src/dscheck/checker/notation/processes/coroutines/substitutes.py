@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import math
-import sys
 from collections.abc import Generator
 from types import FunctionType
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from dscheck.checker.notation.actions import require
 from dscheck.checker.notation.processes.coroutines.futures import Future, Gathering, Watcher
-from dscheck.checker.notation.processes.coroutines.running_loop import add_timer
 from dscheck.checker.notation.processes.coroutines.turn import current_turn, refuse
 from dscheck.checker.notation.processes.generators import Reference, make_copyable
 
@@ -20,7 +18,7 @@ _UNMODIFIED: Final = ("asyncio.locks", "asyncio.queues", "asyncio.timeouts")
 
 def sleep(delay: float, result: Any) -> Generator[None, None, Any]:
     is_immediate = delay <= 0  # as in asyncio, this raises TypeError for None or a timedelta
-    if not is_immediate and sys.version_info >= (3, 13) and math.isnan(delay):
+    if not is_immediate and math.isnan(delay):
         raise ValueError("Invalid delay: NaN (not a number)")
     yield
     return result
@@ -45,7 +43,7 @@ def _ensure_future(awaitable: Any) -> Future:
 async def wait_for(awaitable: Any, timeout: float | None) -> Any:
     if timeout is None:
         return await awaitable
-    if timeout > 0 and sys.version_info >= (3, 12):
+    if timeout > 0:
         async with asyncio.timeout(timeout):
             if type(awaitable) is not Gathering:
                 return await awaitable
@@ -55,13 +53,11 @@ async def wait_for(awaitable: Any, timeout: float | None) -> Any:
                 require(not awaitable.is_cancelling_children)
                 raise
     else:
-        return await _wait_in_task(awaitable, timeout)
+        return await _time_out_at_once(awaitable)
 
 
-async def _wait_in_task(awaitable: Any, timeout: float) -> Any:
+async def _time_out_at_once(awaitable: Any) -> Any:
     task = _ensure_future(awaitable)
-    if timeout > 0:
-        await _watch_task(task)
     if task.done():
         return task.result()
     await _cancel_and_watch(task)
@@ -69,20 +65,6 @@ async def _wait_in_task(awaitable: Any, timeout: float) -> Any:
         return task.result()
     except asyncio.CancelledError as error:
         raise TimeoutError from error
-
-
-async def _watch_task(task: Future) -> None:
-    """Wait until it is done or the time is up. As in Python 3.11, its result overrides a cancellation."""
-    watcher = Watcher([task])
-    timer = add_timer(watcher.notice, task)
-    try:
-        await watcher
-    except asyncio.CancelledError:
-        timer.cancel()
-        if not task.done():
-            await _cancel_and_watch(task)
-            raise
-    timer.cancel()
 
 
 def _cancel_and_watch(future: Future) -> Watcher:
@@ -108,7 +90,7 @@ def find_substitute(function: Any) -> Any:
 
 def find_modelled(reference: Reference) -> Reference:
     """Return what to run for a coroutine function. Raises ModelError for the rest of asyncio."""
-    reference = find_substitute(reference)
+    reference = cast("Reference", find_substitute(reference))
     if isinstance(reference, FunctionType):
         module = str(reference.__globals__.get("__name__"))
         if module.startswith("asyncio.") and module not in _UNMODIFIED:

@@ -84,7 +84,7 @@ def rewrite_as_generator(function: ast.AsyncFunctionDef, runtime: Mapping[str, A
                 )
         return node if isinstance(node, SCOPES) else map_children(node, convert)
 
-    fields = dict(ast.iter_fields(function), body=list(map(convert, function.body)))
+    fields: dict[str, Any] = dict(ast.iter_fields(function), body=list(map(convert, function.body)))
     return ast.copy_location(ast.FunctionDef(**fields), function)
 
 

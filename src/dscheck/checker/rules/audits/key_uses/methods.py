@@ -73,7 +73,7 @@ def interpret(method: Method, heap: Heap) -> set[tuple[HolderName, HolderName]] 
     try:
         interpreter.run(_summarize_arguments(method, heap), use_result)
         return set(heap.list_copies())
-    except (UnboundedUseError, RecursionError, ModelError):  # a message in flight may have no handler
+    except UnboundedUseError, RecursionError, ModelError:  # a message in flight may have no handler
         return None
 
 

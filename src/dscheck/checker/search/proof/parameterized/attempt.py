@@ -94,7 +94,7 @@ class Attempt:
             return Inference(obstacle=describe_unconfirmed(error.obligation))
         except Stuck:
             obstacle = "no lemma was found that excludes the counterexample to induction"
-        except (OutOfWork, TooHard, TooLarge):
+        except OutOfWork, TooHard, TooLarge:
             obstacle = "the search for lemmas reached its limit"
         blocker = self._blocker and describe_blocker(*self._blocker)
         return Inference(obstacle=obstacle, blocker=blocker)

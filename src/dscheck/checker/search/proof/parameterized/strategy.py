@@ -100,7 +100,7 @@ class _Strategy:
                     self._attempts[key] = Attempt(self._model, self._properties, ordered, self._work)
             except Unsupported as error:
                 self._obstacle = self._obstacle or _describe_refusal(error)
-            except (OutOfWork, RecursionError):
+            except OutOfWork, RecursionError:
                 self._obstacle = self._obstacle or "its steps are too large to translate"
         return self._attempts[key]
 

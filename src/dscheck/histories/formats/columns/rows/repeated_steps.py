@@ -21,7 +21,7 @@ def check_repeated_steps(history: History, results: Codes) -> None:
         for row in np.flatnonzero((history.outcome == OK) & (codes >= COMPOUND) & (codes < ATOM)).tolist():
             try:
                 listed = list_steps(history.values.value(int(codes[row])))
-            except (ValueError, DscheckError):  # it lists something else
+            except ValueError, DscheckError:  # it lists something else
                 continue
             if step := find_missing(listed, list(history.operation(row).micro)):
                 problem = (

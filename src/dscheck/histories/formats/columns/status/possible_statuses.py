@@ -113,7 +113,7 @@ def _is_readable(table: Table, column: Field) -> bool:
         read = make_status_parser(table, column, is_named=True)
         for word in column.vocabulary:
             read(word)
-    except (HistoryError, ValueError):
+    except HistoryError, ValueError:
         return False
     return True
 

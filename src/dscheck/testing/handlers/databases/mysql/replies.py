@@ -61,7 +61,7 @@ class Reply:
             rows.append(f"... ({self._row_count} rows)")
         return ", ".join(rows) or "no rows"
 
-    def _parse(self, command: int) -> Generator[None, bytes, None]:
+    def _parse(self, command: int) -> Generator[None, bytes]:
         if command in (Command.STATISTICS, Command.SET_OPTION):
             yield
         elif command == Command.FETCH:
@@ -75,7 +75,7 @@ class Reply:
             while self.status is None or self.status & Status.MORE_RESULTS:
                 yield from self._parse_result(command)
 
-    def _parse_result(self, command: int) -> Generator[None, bytes, None]:
+    def _parse_result(self, command: int) -> Generator[None, bytes]:
         reader = Reader((yield))
         if reader.read(1) == OK:
             self.changed_rows, _insert_id = reader.read_length(), reader.read_length()

@@ -234,7 +234,7 @@ class MysqlSession(Session):
                 self.reply.add(payload)
                 if self.reply.is_complete:
                     self._follow_locks()
-        except (OSError, EOFError):  # the caller may be serving another client
+        except OSError, EOFError:  # the caller may be serving another client
             self._is_lost = self.reply.is_complete = True
         return self.reply.is_complete
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Generator, Sequence
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
@@ -47,8 +47,7 @@ from dscheck.testing.handlers.databases.postgres.statements import (
 )
 from dscheck.testing.handlers.databases.postgres.transaction import Transaction
 
-T = TypeVar("T")
-Requests = Generator[Exchange | None, None, T]
+type Requests[T] = Generator[Exchange | None, None, T]
 """Yields each request, and resumes when that is complete. It yields None while it needs more input."""
 
 _EXTENDED: Final = (Sent.PARSE, Sent.BIND, Sent.DESCRIBE, Sent.CLOSE, Sent.EXECUTE)

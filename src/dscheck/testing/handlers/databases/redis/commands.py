@@ -70,7 +70,7 @@ def remove_timeout(words: list[bytes]) -> float | None:
         else:
             position = _TIMEOUT_POSITIONS[name]
             seconds = float(words[position])
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return None
     if not 0 <= seconds < inf:  # the server will reject it
         return None

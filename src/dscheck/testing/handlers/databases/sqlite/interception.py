@@ -95,5 +95,5 @@ def _resolve(database: Any) -> str:
                 return ""
             name = unquote(uri.path)
         return os.path.realpath(name)
-    except (TypeError, ValueError, OSError):  # the real function will report it
+    except TypeError, ValueError, OSError:  # the real function will report it
         return ""

@@ -93,7 +93,7 @@ def format_statement(sql: str, parameters: Any) -> str:
         highest = max(highest, number)
         try:
             return _format_value(parameters[name[1:] if isinstance(parameters, dict) else number - 1])
-        except (LookupError, TypeError):  # SQLite will report it
+        except LookupError, TypeError:  # SQLite will report it
             return name
 
     return _TOKEN.sub(replace, sql).strip()

@@ -18,8 +18,6 @@ from dataclasses import dataclass
 from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
-from dscheck.checker.notation.context import setting
-
 
 class SortKind(Enum):
     INT = auto()
@@ -116,7 +114,7 @@ _get_number: Final = operator.attrgetter("number")
 @contextmanager
 def term_table() -> Iterator[None]:
     """Terms can be created only within this block. Those of two blocks must not be mixed."""
-    with setting(_table, {(one.op, (), one.sort, one.data): one for one in (TRUE, FALSE, ZERO, ONE)}):
+    with _table.set({(one.op, (), one.sort, one.data): one for one in (TRUE, FALSE, ZERO, ONE)}):
         yield
 
 

@@ -390,21 +390,30 @@ def _count(run: Evaluator, holder: Value, item: Value) -> Value:
     return add_up(select(run.resolve(run.iterate(holder)), lambda one: equal(one, item)), lambda _: ONE)
 
 
-_CHANGES: Final[dict[type, dict[str, Callable[..., Value]]]] = {
-    set: {
-        "add": _add,
-        "discard": _discard,
-        "remove": _remove_member,
-        "pop": _pop_member,
-        "clear": _clear,
-        "update": _update_set,
-        "difference_update": _subtract_in_place,
-        "intersection_update": _intersect_in_place,
-    },
-    dict: {"pop": _pop_key, "setdefault": _set_default, "update": _update_dict, "clear": _clear},
+type _Methods = Mapping[str, Callable[..., Value]]
+
+_SET_CHANGES: Final[_Methods] = {
+    "add": _add,
+    "discard": _discard,
+    "remove": _remove_member,
+    "pop": _pop_member,
+    "clear": _clear,
+    "update": _update_set,
+    "difference_update": _subtract_in_place,
+    "intersection_update": _intersect_in_place,
+}
+_DICT_CHANGES: Final[_Methods] = {
+    "pop": _pop_key,
+    "setdefault": _set_default,
+    "update": _update_dict,
+    "clear": _clear,
+}
+_CHANGES: Final[Mapping[type, _Methods]] = {
+    set: _SET_CHANGES,
+    dict: _DICT_CHANGES,
     list: {"append": _append, "extend": _extend_list},
 }
-_OF_SETS: Final[dict[str, Callable[..., Value]]] = {
+_OF_SETS: Final[_Methods] = {
     "copy": copy_container,
     "union": _make_set_method("BitOr"),
     "intersection": _make_set_method("BitAnd"),
@@ -415,16 +424,17 @@ _OF_SETS: Final[dict[str, Callable[..., Value]]] = {
         some(Collection(set, _SET_OPERATIONS["BitAnd"](run.open(holder), _list_members(run, other))))
     ),
 }
-_QUERIES: Final[dict[type, dict[str, Callable[..., Value]]]] = {
+_OF_DICTS: Final[_Methods] = {
+    "get": _get,
+    "keys": _view_keys,
+    "values": _view_values,
+    "items": _view_items,
+    "copy": copy_container,
+}
+_QUERIES: Final[Mapping[type, _Methods]] = {
     **dict.fromkeys(SETS, _OF_SETS),
     **{cls: {"index": _find_index, "count": _count} for cls in SEQUENCES},
-    dict: {
-        "get": _get,
-        "keys": _view_keys,
-        "values": _view_values,
-        "items": _view_items,
-        "copy": copy_container,
-    },
+    dict: _OF_DICTS,
 }
 
 

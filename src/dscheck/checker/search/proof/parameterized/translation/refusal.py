@@ -22,7 +22,7 @@ def find_place(holder: Any, attribute: str = "") -> tuple[str, int] | None:
         holder = next((base for base in holder.__mro__ if attribute in vars(base)), holder)
     try:
         (lines, first), file = inspect.getsourcelines(holder), inspect.getfile(inspect.unwrap(holder))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return None
     pattern = re.compile(rf"\s*{re.escape(attribute)}\s*[:=]" if attribute else r"\s*(async def|def|class) ")
     return file, next((number for number, line in enumerate(lines, first) if pattern.match(line)), first)

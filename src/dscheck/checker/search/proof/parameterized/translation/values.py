@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.processes.positions import Position
@@ -44,7 +44,7 @@ from dscheck.checker.search.proof.parameterized.logic.terms import (
 )
 from dscheck.checker.search.proof.parameterized.translation.refusal import Unsupported
 
-Value: TypeAlias = Any
+type Value = Any
 
 MUTABLE: Final = (set, dict, list)
 SETS: Final = (set, frozenset)

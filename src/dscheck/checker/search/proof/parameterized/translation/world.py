@@ -33,7 +33,6 @@ from dscheck.checker.search.proof.parameterized.translation.values import (
 from dscheck.common.annotations import list_layers
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.processes.instances import Process
     from dscheck.checker.notation.variables import Variable
@@ -82,7 +81,8 @@ class StateVariable:
 
 
 class Channel(NamedTuple):
-    cls: type[Message]
+    cls: Any
+    """The class of its messages. mypy would take `type[Message]` for unhashable."""
     source: Nodes | None
     destination: Nodes
 
