@@ -15,13 +15,14 @@ from dscheck.simulation.servers.segments import Kind, decode_segments, pack_host
 pytestmark = pytest.mark.slow
 
 CHANGES = """
-import os
+import ctypes, os
 os.mkdir("d")
 file = os.open("d/a", os.O_RDWR | os.O_CREAT)
 os.write(file, b"one"); os.write(file, b""); os.write(1, b"printed")
 os.ftruncate(file, 2); os.truncate("d/a", 1); os.posix_fallocate(file, 0, 10)
 copy = os.open("b", os.O_WRONLY | os.O_CREAT)
-os.sendfile(copy, file, 0, 1); os.copy_file_range(file, copy, 1, 0)
+os.sendfile(copy, file, 0, 1)
+ctypes.CDLL(None).copy_file_range(file, None, copy, None, 1, 0)  # conda's `os` lacks it
 os.open("b", os.O_WRONLY); os.open("b", os.O_WRONLY | os.O_TRUNC)
 os.link("b", "c"); os.symlink("b", "s"); os.rename("c", "d/a"); os.unlink("b")
 os.write(file, b"to a file without a name")
@@ -62,7 +63,7 @@ def test_each_successful_change_is_reported(start):
         "sendfile b",
         "copy_file_range b",
         "openat b",
-        "link b c",
+        "linkat b c",
         "symlink s",
         "rename c d/a",
         "unlink b",

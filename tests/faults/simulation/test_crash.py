@@ -351,8 +351,9 @@ def test_there_is_a_point_between_two_stores_to_a_mapping(folder):
         ("m[0] = 110", Verdict.VIOLATED),
         ("if not os.fork(): m[0] = 110; os._exit(0)\nos.wait(); os.fsync(f)", Verdict.HOLDS),
         (
+            # On a CPU without fast `rep stosb`, a longer memset would be too many stores.
             "m.resize(1 << 20)\n"
-            "ctypes.memset(ctypes.byref(ctypes.c_char.from_buffer(m)), 110, 1 << 16); m.flush()",
+            "ctypes.memset(ctypes.byref(ctypes.c_char.from_buffer(m)), 110, 1 << 14); m.flush()",
             Verdict.HOLDS,
         ),
         ("m[0] = 110\ntry: m.flush()\nexcept OSError: m.flush()", Verdict.VIOLATED),

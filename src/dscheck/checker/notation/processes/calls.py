@@ -70,10 +70,10 @@ _NO_REPLIES: Final = (
 """These exceptions of a remote method end its step. Most are mistakes, which a lost reply must not hide."""
 
 
-class PendingCall[T_coT](Awaitable[T_coT], Protocol):
+class PendingCall[T](Awaitable[T], Protocol):
     """What a call of a @remote method gives a process, which writes `await` or `yield from` before it."""
 
-    def __iter__(self) -> Generator[Any, Any, T_coT]: ...
+    def __iter__(self) -> Generator[Any, Any, T]: ...
 
 
 def remote[N: Node, **P, T](

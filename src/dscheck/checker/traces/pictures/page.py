@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from html import escape
-from itertools import groupby, islice, zip_longest
+from itertools import batched, groupby, zip_longest
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.traces.pictures import sequence
@@ -153,12 +153,6 @@ def build_tables(variables: Iterable[tuple[str, str]]) -> Iterator[dict[str, Any
         variable = name.removeprefix(f"{owner}.") if dot else name
         owned.setdefault(owner if dot else "", {})[variable] = value
     for (_, names), group in groupby(owned, lambda owner: (bool(owner), list(owned[owner]))):
-        for owners in _batched(group, _NODES_PER_TABLE):
+        for owners in batched(group, _NODES_PER_TABLE, strict=False):
             rows = [[name, [owned[owner][name] for owner in owners]] for name in names]
-            yield {"owners": owners, "rows": rows}
-
-
-def _batched[T](items: Iterable[T], size: int) -> Iterator[list[T]]:
-    rest = iter(items)
-    while batch := list(islice(rest, size)):
-        yield batch
+            yield {"owners": list(owners), "rows": rows}
