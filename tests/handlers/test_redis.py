@@ -1,5 +1,6 @@
 """Handlers on a real Redis server."""
 
+import socket
 import time
 import uuid
 from contextlib import ExitStack, suppress
@@ -14,7 +15,7 @@ from dscheck import DscheckError
 from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.testing import concurrently, database
 from dscheck.testing.handlers.databases.base import open_store
-from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.databases.relay import HOST, get_relay
 from faults.recording.available import is_installed
 from handlers.checks import fails, is_refused, passes
 
@@ -403,3 +404,18 @@ def test_reply_that_a_blocking_driver_does_not_get_is_named(private):
 
     with connect(private.url) as client:
         assert "a pipeline's first replies" in passes(lambda: concurrently(take, take), private)
+
+
+def test_the_relay_gets_what_a_client_holds_back_by_nagles_algorithm(private):
+    """Otherwise a program would seem idle before its request has come, and another handler would get it."""
+    relay = get_relay()
+    with socket.create_connection((HOST, private.port)) as client:
+        for _ in range(20):  # after a few exchanges, Linux delays its acknowledgements
+            client.sendall(b"*1\r\n$4\r\nPING\r\n")
+            assert client.recv(99) == b"+PONG\r\n"
+        with relay.lock():
+            [link] = [link for link in relay.links if link.ports[0] == client.getsockname()[1]]
+            before = link.received_bytes
+            sent = client.send(b"*1\r\n") + client.send(b"$4\r\nPING\r\n")
+            relay.pump()
+            assert link.received_bytes == before + sent

@@ -26,6 +26,8 @@ from dscheck.testing.handlers.databases.steps import note_request
 
 HOST: Final = "127.0.0.1"
 _READ_SIZE: Final = 1 << 16
+_QUICKACK: Final[int | None] = getattr(socket, "TCP_QUICKACK", None)
+"""Linux's option to acknowledge the received bytes at once."""
 _LONG_TIMEOUT_SECONDS: Final = 50
 """MySQL's default for a lock. No handler is expected to stall for so long."""
 _POLL_SECONDS: Final = 0.01
@@ -87,10 +89,15 @@ class Link:
                     return
                 self.expire()
             if not self.is_claimed and not self.is_closed:
-                self._output += self.session.take_output()
-                self._flush()
+                self.send_replies()
                 if self._has_input_ended:
                     self.close()
+
+    def send_replies(self) -> None:
+        """Send those of the requests that have ended."""
+        with _CloseOnError(self):
+            self._output += self.session.take_output()
+            self._flush()
 
     def take_request(self) -> Request | None:
         if not self.request and not self.is_closed:
@@ -180,6 +187,8 @@ class Link:
             while data := self._client.recv(_READ_SIZE):
                 self.received_bytes += len(data)
                 self.session.receive(data)
+                if _QUICKACK:  # until then, the client may hold back its next bytes (Nagle's algorithm)
+                    self._client.setsockopt(socket.IPPROTO_TCP, _QUICKACK, 1)
                 if len(data) < _READ_SIZE:
                     break
         except BlockingIOError:

@@ -195,6 +195,12 @@ class ProgramScheduler(RelayScheduler):
     def _serve_for(self, owner: Actor, link: Link) -> None:
         self.active = owner
         self._serve_async(link)
+        with self._relay.lock():
+            if link.request:
+                self._note_sender(link)
+                # After replies to two handlers at once, their next requests could not be told apart.
+                if self._find_owner(link) != owner:
+                    link.send_replies()
 
 
 def _explain_long_sleep(program: Program, seconds: float) -> str:
