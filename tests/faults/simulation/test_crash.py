@@ -333,6 +333,13 @@ def test_what_was_not_followed_is_undecided(folder, doubt):
 
 
 MAPPED = "import ctypes, mmap, os; f = os.open('a', os.O_RDWR); m = mmap.mmap(f, 0)\n"
+FILL = """
+code = mmap.mmap(-1, 4096, mmap.MAP_PRIVATE, mmap.PROT_READ | mmap.PROT_WRITE | mmap.PROT_EXEC)
+code.write(bytes.fromhex("4889f1 b06e f3aa c3"))  # mov rcx, rsi; mov al, 110; rep stosb; ret
+address = lambda mapping: ctypes.addressof(ctypes.c_char.from_buffer(mapping))
+fill = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_size_t)(address(code))
+"""
+"""Defines a function that has one long store. memset has that only on some CPUs."""
 
 
 @slow
@@ -350,11 +357,8 @@ def test_there_is_a_point_between_two_stores_to_a_mapping(folder):
         ("m[0] = 110; m.flush()", Verdict.HOLDS),
         ("m[0] = 110", Verdict.VIOLATED),
         ("if not os.fork(): m[0] = 110; os._exit(0)\nos.wait(); os.fsync(f)", Verdict.HOLDS),
-        (
-            # On a CPU without fast `rep stosb`, a longer memset would be too many stores.
-            "m.resize(1 << 20)\n"
-            "ctypes.memset(ctypes.byref(ctypes.c_char.from_buffer(m)), 110, 1 << 14); m.flush()",
-            Verdict.HOLDS,
+        pytest.param(
+            FILL + "m.resize(1 << 20); fill(address(m), 1 << 16); m.flush()", Verdict.HOLDS, id="rep"
         ),
         ("m[0] = 110\ntry: m.flush()\nexcept OSError: m.flush()", Verdict.VIOLATED),
         ("m[0] = 110\ntry: m.flush()\nexcept OSError: m[0] = 110; m.flush()", Verdict.HOLDS),
