@@ -58,6 +58,10 @@ def is_called_by_dscheck():
     return sys._getframe(2).f_code.co_filename.startswith(PACKAGE)
 
 
+def refuse_attribute(module, name):
+    raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+
+
 def override(module, name, value=None):
     """Give dscheck another value for an attribute of a module, or without a value, hide it."""
 
@@ -69,7 +73,8 @@ def override(module, name, value=None):
         return value
 
     if type(module) is ModuleType:
-        module.__class__ = type("EmulatedModule", (ModuleType,), {})
+        # Without `__getattr__`, CPython would specialize repeated reads, and skip the properties.
+        module.__class__ = type("EmulatedModule", (ModuleType,), {"__getattr__": refuse_attribute})
     setattr(type(module), name, property(get, lambda _, new: vars(module).update({name: new})))
 
 
