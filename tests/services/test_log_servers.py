@@ -372,9 +372,9 @@ class Listening:
         join = self.consumer._coordinator.ensure_active_group
         self.consumer._coordinator.ensure_active_group = lambda timeout_ms: join(60_000)
         callbacks = {
-            "on_partitions_assigned": partial(self.call_back, "on_assign"),
-            "on_partitions_revoked": partial(self.call_back, "on_revoke"),
-            "on_partitions_lost": partial(self.call_back, "on_lost"),
+            "on_partitions_assigned": staticmethod(partial(self.call_back, "on_assign")),
+            "on_partitions_revoked": staticmethod(partial(self.call_back, "on_revoke")),
+            "on_partitions_lost": staticmethod(partial(self.call_back, "on_lost")),
         }
         listener = type("Listener", (self.kafka.AsyncConsumerRebalanceListener,), callbacks)()
         self.consumer.subscribe([group.name], listener=listener)

@@ -31,6 +31,8 @@ from typing import (
     get_type_hints,
 )
 
+_MAX_ARGUMENT_DEPTH: Final = 12
+
 
 def read_signature(function: Callable[..., Any]) -> inspect.Signature:
     return inspect.signature(function, annotation_format=Format.FORWARDREF)
@@ -114,10 +116,21 @@ def is_alias(annotation: Any) -> bool:
 
 
 def expand_alias(annotation: Any) -> Any:
-    """Return the value of an alias. Python evaluates that only now, so this can raise any exception."""
+    """Return the value of an alias. Python evaluates that only now, so this can raise any exception.
+
+    The arguments of a recursive alias can grow, as in `type Tree[T] = tuple[T, Tree[list[T]]]`. Beyond some
+    depth the value is `Any`, so that a walk which skips the types that it has seen always ends.
+    """
+    if _measure_depth(annotation) > _MAX_ARGUMENT_DEPTH:
+        return Any
     alias = get_origin(annotation) or annotation
     value = evaluate(alias.__value__, find_namespace(alias), list_type_parameters(alias), keeps_notes=True)
     return _substitute(value, alias.__type_params__, get_args(annotation))
+
+
+def _measure_depth(annotation: Any) -> int:
+    parts = annotation if isinstance(annotation, list) else get_args(annotation)  # a list is in a Callable
+    return max((1 + _measure_depth(part) for part in parts), default=0)
 
 
 def list_layers(annotation: Any) -> list[Any]:

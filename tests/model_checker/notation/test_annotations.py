@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from textwrap import indent
 
@@ -210,6 +211,42 @@ class Forest(Model):
 def test_the_enums_in_a_recursive_alias_are_found(definition: str) -> None:
     module = load(RECURSIVE.format(definition=definition))
     assert set(list_annotated_enums(module.Forest, module.Forest)) == {module.Color, module.Shape}
+
+
+NESTED = """
+type Tree[T] = {definition}
+class Nested(Model):
+    tree: Tree[Literal["leaf"]] | None = var(None)
+
+    @action
+    def grow(self) -> None:
+        self.tree = ("laef", None)
+
+    @action
+    def prune(self, tree: Tree[bool]) -> None:
+        self.tree = None
+
+    @always
+    def is_no_list(self) -> bool:
+        return not isinstance(self.tree, list)
+"""
+
+
+@pytest.mark.parametrize("inner", ["Tree[T]", "Tree[tuple[T]]"])
+def test_a_warning_expands_a_recursive_alias_once(inner: str) -> None:
+    source = NESTED.format(definition=f"tuple[T, {inner} | None]").replace(", tree: Tree[bool]", "")
+    result = explore(load(source).Nested())
+    assert result.states == 2
+    expected = re.sub(r"\bT\b", "Literal['leaf']", f"tuple[T, {inner} | None] | None")
+    assert any(expected in str(warning) for warning in result.warnings)
+
+
+@pytest.mark.parametrize(
+    "definition", ["tuple[T, Tree[tuple[T]] | None]", "T | Tree[tuple[T]]", "Tree[tuple[T]]"]
+)
+def test_a_parameter_whose_alias_has_growing_arguments_needs_a_domain(definition: str) -> None:
+    with pytest.raises(ModelError, match=r"prune.*`?tree"):
+        explore(load(NESTED.format(definition=definition)).Nested())
 
 
 UNLIMITED = """

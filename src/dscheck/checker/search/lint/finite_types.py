@@ -20,14 +20,15 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
+from functools import partial
 from types import NoneType
-from typing import Any, Final, Literal, get_args, get_origin
+from typing import Any, Final, Literal, Union, get_args, get_origin
 
 from dscheck.checker.notation.annotations import annotation_of, resolve
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
-from dscheck.common.annotations import list_alternatives, unwrap
+from dscheck.common.annotations import is_alias, list_alternatives, list_layers, strip_arguments, unwrap
 
 Test = Callable[[Any], bool]
 _MAX_DEPTH: Final = 20
@@ -66,18 +67,23 @@ def find_entry_type(annotation: Any) -> Any:
     return find_item_type(annotation)
 
 
-def format_annotation(annotation: Any) -> str:
-    """Format an annotation as it is written, without modules."""
-    alternatives = list_alternatives(annotation)
-    if len(alternatives) > 1:
-        return " | ".join(map(format_annotation, alternatives))
-    annotation = alternatives[0]
+def format_annotation(annotation: Any, outer: tuple[Any, ...] = ()) -> str:
+    """Format an annotation without modules. Aliases are expanded, except for those in `outer`, of which the
+    annotation is a part."""
+    for layer in list_layers(annotation):
+        if is_alias(layer):
+            if strip_arguments(layer) in outer:
+                break
+            outer = (*outer, strip_arguments(layer))
+    annotation, format_part = layer, partial(format_annotation, outer=outer)
     origin, arguments = get_origin(annotation), get_args(annotation)
+    if origin is Union:
+        return " | ".join(map(format_part, arguments))
     if origin is Literal:
         values = (str(value) if isinstance(value, Enum) else repr(value) for value in arguments)
         return f"Literal[{', '.join(values)}]"
     if origin is not None:
-        return f"{format_annotation(origin)}[{', '.join(map(format_annotation, arguments))}]"
+        return f"{format_part(origin)}[{', '.join(map(format_part, arguments))}]"
     if annotation is NoneType or annotation is ...:
         return "..." if annotation is ... else "None"
     return getattr(annotation, "__name__", None) or re.sub(r"\b\w++\.", "", str(annotation))
