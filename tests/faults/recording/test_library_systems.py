@@ -19,10 +19,11 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording import LibrarySystem, NoEffect, Run, faults, load_workload_class
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
-from dscheck.recording.processes import Server
+from dscheck.recording.processes import Server, wait_until
 from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
 from faults.recording import library_system
 from faults.recording.available import require_network
+from faults.recording.conftest import TIMEOUT_SECONDS
 from faults.recording.library_system import Store, StoreError
 from support.command import dscheck
 
@@ -268,10 +269,24 @@ def test_clients_reach_every_node_during_a_partition(network_class: Any) -> None
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("mode", "verdict"), [("", Verdict.HOLDS), ("stale", Verdict.VIOLATED)])
 def test_stale_followers_are_found_in_real_time(
-    mode: str, verdict: Verdict, tmp_path: Path, require_steps
+    mode: str, verdict: Verdict, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    require_steps(150)
-    workload = load_workload_class(Store.default_workload)(2)
+    """Clients leave the follower at each write, so the run lasts until it has served enough reads."""
+    read, follower_reads = Store.read, []
+
+    def read_and_count(system: Store, client: Any, key: int) -> Any:
+        value = read(system, client, key)
+        if value and not system.is_leader(client):
+            follower_reads.append(value)
+        return value
+
+    def wait(_run, _progress, clients) -> None:
+        assert wait_until(lambda: len(follower_reads) >= 20 or bool(clients.failure), TIMEOUT_SECONDS)
+
+    monkeypatch.setattr(Store, "read", read_and_count)
+    monkeypatch.setattr(Run, "_wait_for_first_success", wait)
+    workload = load_workload_class(Store.default_workload)(1)
+    monkeypatch.setattr(workload, "key", lambda *_, **__: 0)  # a new key would replace the stale one
     run = Run(database=Store, workload=workload, nodes=2, seconds=0, server_settings={"mode": mode})
     assert verify(run.record(tmp_path / "run"), consistency=["linearizable"]).verdict is verdict
 
