@@ -121,13 +121,20 @@ class Inputs:
         shared = {file for file in self._contents if may_use(area, file) and not is_test_file(file)}
         helpers = {file for file in shared if file.startswith("tests/") and file.endswith(".py")}
         self._shared_digest = self._hash(shared | self._add_imported_tests(helpers))
-        self.repository_digest = self._hash(set(self._contents))
+        self._area_digests: dict[str, str] = {}
 
     def compute_digest(self, test_file: str) -> str:
         tests = self._add_imported_tests({test_file})
         text = b"".join(self._contents[file] for file in tests)
         pages = {page for page in self._pages if PurePath(page).name.encode() in text}
         return self._shared_digest + self._hash(tests | pages)
+
+    def compute_area_digest(self, area: str) -> str:
+        """Return the digest of the source and the test helpers of another area."""
+        if area not in self._area_digests:
+            files = {file for file in self._contents if find_area(file) == area and not is_test_file(file)}
+            self._area_digests[area] = self._hash(files)
+        return self._area_digests[area]
 
     def _add_imported_tests(self, files: set[str]) -> set[str]:
         """Return these files, and the test files that they import, directly or not."""

@@ -2,8 +2,9 @@
 
     pytest --ci --area faults --passes FOLDER
 
-When a run ends or is interrupted, the folder gets an empty file for each test file that has passed. Its
-name is a digest of the inputs (see areas.py), the arguments, and the versions of Python and its packages.
+When a run ends or is interrupted, the folder gets a record for each test file that has passed. Its name is a
+digest of the inputs (see areas.py), the arguments, and the versions of Python and its packages. If the run
+has imported from areas that this one does not use, the record holds their digests, which must match too.
 
 A run with a failure or a crash records nothing. A file that passed may have caused it, and without that file
 the next run would pass. A test that skips for lack of a Python package counts as a failure.
@@ -18,6 +19,7 @@ things change, such as the compilers or the servers.
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 from collections import Counter
@@ -28,7 +30,7 @@ from pathlib import Path
 
 import pytest
 
-from support.areas import ALWAYS_RUNS, AREAS, Inputs, may_use
+from support.areas import ALWAYS_RUNS, AREAS, Inputs, find_area, may_use
 from support.source_tree import ROOT
 
 _VARIABLES = ("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE")
@@ -66,23 +68,30 @@ class Passes:
             else [file for file in self._inputs.test_files if not self._has_passed(file)]
         )
         self._tests_left: Counter[str] = Counter()
-        self._records: list[Path] = []
+        self._records: dict[Path, dict[str, str]] = {}
         """Those of the files whose last test has ended."""
         self._seen_modules: set[str] = set()
-        self._has_undeclared_import = False
-        """After an import from an area that this one does not use, passes depend on every file."""
+        self._imported_areas: set[str] = set()
+        """Those that this area does not use."""
         if not self._pending:
             config.option.dist = "no"  # start no workers
 
-    def _locate(self, file: str, depends_on_all: bool) -> Path:
-        digest = self._inputs.repository_digest if depends_on_all else self._inputs.compute_digest(file)
+    def _locate(self, file: str) -> Path:
+        digest = self._inputs.compute_digest(file)
         return self._folder / sha256(f"{file} {digest} {self._settings}".encode()).hexdigest()
 
     def _has_passed(self, file: str) -> bool:
-        return any(self._locate(file, depends_on_all).exists() for depends_on_all in (False, True))
+        try:
+            digests = json.loads(self._locate(file).read_text("utf-8"))
+        except FileNotFoundError, ValueError:  # a second interrupt can leave a partial record
+            return False
+        return digests == self._compute_area_digests(digests)
+
+    def _compute_area_digests(self, areas: Iterable[str]) -> dict[str, str]:
+        return {area: self._inputs.compute_area_digest(area) for area in areas}
 
     def _finish_file(self, file: str) -> None:
-        self._records.append(self._locate(file, depends_on_all=self._has_undeclared_import))
+        self._records[self._locate(file)] = self._compute_area_digests(self._imported_areas)
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node) -> None:
@@ -114,26 +123,31 @@ class Passes:
         if call.when == "teardown":
             modules = sys.modules.keys() - self._seen_modules
             self._seen_modules |= modules
-            report.undeclared_imports = sorted(name for name in modules if not self._may_import(name))
+            report.undeclared_imports = {
+                area: name for name in sorted(modules, reverse=True) if (area := self._find_unused_area(name))
+            }
         return report
 
-    def _may_import(self, module: str) -> bool:
+    def _find_unused_area(self, module: str) -> str | None:
+        """Return the area that owns a module, if this area does not use it."""
         stem = ("src/" if module.startswith("dscheck.") else "tests/") + module.replace(".", "/")
-        files = (f"{stem}.py", f"{stem}/__init__.py")
-        return all(may_use(self._area, file) or not (ROOT / file).exists() for file in files)
+        for file in (f"{stem}.py", f"{stem}/__init__.py"):
+            if not may_use(self._area, file) and (ROOT / file).exists():
+                return find_area(file)
+        return None
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         file = _get_file(report.nodeid)
         if report.failed:
             self._print_now(f"{report.nodeid} failed")
         if report.when == "teardown":
-            if report.undeclared_imports and not self._has_undeclared_import:
-                self._has_undeclared_import = True
-                self._print_now(
-                    f"imported {report.undeclared_imports[0]} by the end of {report.nodeid}, so any edit "
-                    "will run these tests again. Move the test that needs it to an area that uses it: "
-                    "see tests/support/areas.py."
-                )
+            for area, module in report.undeclared_imports.items():
+                if area not in self._imported_areas:
+                    self._imported_areas.add(area)
+                    self._print_now(
+                        f"imported {module} by the end of {report.nodeid}, so an edit in {area} will also "
+                        "run the remaining tests again"
+                    )
             self._tests_left[file] -= 1
             if self._tests_left[file] == 0:
                 self._finish_file(file)
@@ -154,8 +168,8 @@ class Passes:
                 self._finish_file(file)
         if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.INTERRUPTED):
             self._folder.mkdir(parents=True, exist_ok=True)
-            for record in self._records:
-                record.touch()
+            for path, digests in self._records.items():
+                path.write_text(json.dumps(digests), "utf-8")
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         total = len(self._inputs.test_files)

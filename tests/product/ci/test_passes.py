@@ -133,12 +133,16 @@ def test_what_the_platform_tests_read_is_among_their_inputs(file):
 
 
 @pytest.mark.slow
-def test_an_import_from_an_unrelated_area_makes_every_file_an_input(project):
+@pytest.mark.parametrize("options", ["", pytest.param("-n1", marks=pytest.mark.exhaustive)])
+def test_an_import_from_an_unrelated_area_makes_that_area_an_input(project, options):
+    arguments = f"{ARGUMENTS} {options}"
     text = "def test_user():\n    from model_checker.helper import LIMIT\n    assert LIMIT == 1"
     write_files(project, {"tests/faults/test_user.py": text, "tests/model_checker/helper.py": "LIMIT = 1"})
-    assert "faults: imported model_checker.helper" in run_pytest(project, ARGUMENTS)
+    assert "faults: imported model_checker.helper" in run_pytest(project, arguments)
+    write_files(project, {"src/dscheck/services/log.py": "", "tests/model_checker/test_other.py": ""})
+    assert "faults: skipped 4 of 4 files" in run_pytest(project, arguments)
     write_files(project, {"tests/model_checker/helper.py": "LIMIT = 22"})
-    assert "1 failed" in run_pytest(project, ARGUMENTS, exit_code=1)
+    assert "1 failed" in run_pytest(project, arguments, exit_code=1)
 
 
 @pytest.mark.slow
