@@ -136,10 +136,22 @@ test_areas() {
     passes=$installed/passes/$(describe_machine | digest)
     trap 'exit 130' INT # pytest handles the signal, so the loop would go on
     for area in $1; do
-        printf '\n-- %s\n' "$area"
+        printf '\n-- %s\n' "$area ${*:2}"
         pytest --area="$area" --passes="$passes" "${@:2}" 9>&- || failed+=("$area")
     done
     ((${#failed[@]} == 0)) || { echo "these areas failed: ${failed[*]}"; return 1; }
+}
+
+# `test_parts "AREA..." [OPTION...]` does so for each folder of an area, so that a failure discards fewer passes.
+test_parts() {
+    local area part failed=()
+    trap 'exit 130' INT
+    for area in $1; do
+        for part in . $(find "tests/$area" -mindepth 2 -name 'test_*.py' | cut -d/ -f3 | sort -u); do
+            test_areas "$area" --part="$part" "${@:2}" || failed+=("$area/$part")
+        done
+    done
+    ((${#failed[@]} == 0)) || { echo "these folders failed: ${failed[*]}"; return 1; }
 }
 
 # -- installation

@@ -7,7 +7,8 @@ digest of the inputs (see areas.py), the arguments, and the versions of Python a
 has imported from areas that this one does not use, the record holds their digests, which must match too.
 
 A run with a failure or a crash records nothing. A file that passed may have caused it, and without that file
-the next run would pass. A test that skips for lack of a Python package counts as a failure.
+the next run would pass. So `.ci/full` has one run for each folder of an area, which `--part` selects.
+A test that skips for lack of a Python package counts as a failure.
 
 A command that a test runs in this process handles an interrupt itself, and exits with 3. The test would then
 fail or pass for the wrong reason, and the run would go on. So the scripts first create the file
@@ -39,6 +40,7 @@ _VARIABLES = ("PYTEST_ADDOPTS", "HYPOTHESIS_PROFILE")
 def pytest_addoption(parser: pytest.Parser) -> None:
     areas = [area for area in AREAS if area != ALWAYS_RUNS]
     parser.addoption("--area", choices=areas, help="with --passes, run the tests of this area")
+    parser.addoption("--part", help="with --area, run only this folder in it; . is what is in none of them")
     parser.addoption("--passes", type=Path, help="skip the files whose passes are recorded in this folder")
 
 
@@ -59,13 +61,15 @@ class Passes:
         self._stop_file = os.environ.get("DSCHECK_STOP_FILE", "")
         """Read once, since a test may set another for the runs that it starts."""
         self._inputs = Inputs(area)
+        part = config.getoption("part")
+        self._files = [file for file in self._inputs.test_files if part in (None, _find_part(file, area))]
         packages = sorted({(package.name, package.version) for package in distributions()})
         variables = [os.environ.get(name) for name in _VARIABLES]
         self._settings = repr((sys.version, packages, config.invocation_params.args, variables))
         self._pending: list[str] = (
             config.workerinput["pending"]
             if self._is_worker
-            else [file for file in self._inputs.test_files if not self._has_passed(file)]
+            else [file for file in self._files if not self._has_passed(file)]
         )
         self._tests_left: Counter[str] = Counter()
         self._records: dict[Path, dict[str, str]] = {}
@@ -172,7 +176,7 @@ class Passes:
                 path.write_text(json.dumps(digests), "utf-8")
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        total = len(self._inputs.test_files)
+        total = len(self._files)
         if skipped := total - len(self._pending):
             terminalreporter.write_line(
                 f"{self._area}: skipped {skipped} of {total} files, which have passed with the same inputs"
@@ -186,6 +190,11 @@ def _fail_if_package_is_missing(report: pytest.TestReport | pytest.CollectReport
         if reason.startswith("Skipped: could not import"):
             report.outcome = "failed"
             report.longrepr = f"{reason}. Add the package to the extra `test` in pyproject.toml."
+
+
+def _find_part(file: str, area: str) -> str:
+    _, owner, *names = file.split("/")
+    return names[0] if owner == area and len(names) > 1 else "."
 
 
 def _get_file(node_id: str) -> str:

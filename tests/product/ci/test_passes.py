@@ -85,6 +85,16 @@ def test_a_failure_that_an_earlier_file_caused_recurs_in_the_next_run(project, f
 
 
 @pytest.mark.slow
+def test_the_parts_of_an_area_have_each_file_once_and_keep_their_passes_apart(project):
+    write_files(project, {"tests/faults/deep/er/test_deep.py": "def test_deep(): assert True"})
+    write_files(project, {"tests/faults/bad/test_bad.py": "def test_bad(): assert False"})
+    for in_root, in_deep in ((ALL, ["deep"]), ([], [])):
+        assert list_passed(run_pytest(project, f"{ARGUMENTS} --part=.")) == in_root
+        assert list_passed(run_pytest(project, f"{ARGUMENTS} --part=deep")) == in_deep
+        assert "1 failed in" in run_pytest(project, f"{ARGUMENTS} --part=bad", exit_code=1)
+
+
+@pytest.mark.slow
 def test_an_interrupted_run_resumes_with_the_unfinished_file(project):
     text = "def test_first(): assert True\ndef test_last(): raise KeyboardInterrupt"
     write_files(project, {"tests/faults/test_unfinished.py": text})
