@@ -166,5 +166,7 @@ class Request(FollowOptions):
     """Whether to try every interleaving of the events of different logs or nodes, instead of one."""
     compares_order: bool = False
     """Whether states that differ only in the order of a dict's keys are kept apart."""
+    tolerant_from: int | None = None
+    """Keep runs that violate a property after at least this many events; -1 includes the initial states."""
     last_event: int | None = None
     """Stop once this many events of the log have been matched with steps."""

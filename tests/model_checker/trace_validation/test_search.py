@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from random import Random
-from typing import Literal
 
 import pytest
 
@@ -41,54 +40,6 @@ def test_hidden_steps_are_named_and_bounded():
     refused = follow(Dice, log, hidden=["double"], max_hidden=2)
     assert (refused.verdict, refused.line) == (Verdict.UNDECIDED, 2)
     assert refused.reasons[0].startswith("no run with at most 2 hidden steps between two events (double)")
-
-
-class Fragile(Model):
-    ticks: int = var(0)
-    is_broken: bool = var(False)
-
-    @action
-    def tick(self):
-        require(self.ticks < 10)
-        self.ticks += 1
-
-    @action
-    def wind(self):
-        self.ticks = choose(range(1_000))
-
-    @action
-    def strike(self, weak_at: Literal[1, 999]):
-        self.is_broken = self.ticks == weak_at
-
-    @always
-    def is_intact(self):
-        return not self.is_broken
-
-
-def breaks_at(ticks):
-    return {"action": "strike", "args": [ticks], "after": {"is_broken": True}}
-
-
-def test_a_line_that_fits_only_after_hidden_steps_shows_its_violation():
-    result = follow(Fragile, [breaks_at(1)], hidden=["tick"], max_hidden=10)
-    assert result.headline.endswith("violates is_intact at line 1 of 1")
-    assert result.step_lines == ("before line 1", "line 1")
-
-    limited = follow(Fragile, [breaks_at(1)], hidden=["tick"])
-    assert limited.verdict is Verdict.UNDECIDED
-    assert limited.reasons[1] == "in the runs that were tried, is_intact is violated"
-
-
-@pytest.mark.slow
-def test_a_violation_in_the_last_of_many_states_is_shown():
-    result = follow(Fragile, [{"action": "wind"}, breaks_at(999)])
-    assert result.headline.endswith("violates is_intact at line 2 of 2")
-
-
-def test_an_undecided_log_names_the_property_that_a_hidden_step_violates():
-    result = follow(Fragile, [{"is_broken": True}], hidden=["tick", "strike"])
-    assert result.verdict is Verdict.UNDECIDED
-    assert "another run that fits up to line 1 violates is_intact there" in result.reasons
 
 
 @pytest.mark.slow

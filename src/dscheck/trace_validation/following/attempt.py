@@ -8,15 +8,15 @@ The first pass takes two shortcuts. They cannot make a wrong log fit, but may lo
   log shows two receipts, the second then finds no message.
 
 So if the first pass finds none, and a shortcut may be the reason, `search_fully` makes further passes without
-it. Before a mismatch is reported, `find_unlogged_cause` and `may_need_other_order` look for two more harmless
-explanations.
+it. Before a mismatch is reported, `find_unlogged_cause`, `may_need_other_order` and `find_violating_run` look
+for other explanations.
 """
 
 from __future__ import annotations
 
 import time
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
@@ -28,10 +28,11 @@ from dscheck.common.option_names import format_option
 from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.errors import HistoryError
-from dscheck.trace_validation.following.search import Search
+from dscheck.trace_validation.following.search import DeadEnd, Search
 from dscheck.trace_validation.inputs.events import EventReader, Restart, locate_error
 from dscheck.trace_validation.inputs.logs import open_log
 from dscheck.trace_validation.inputs.streams import Stream, open_streams
+from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.semantics.execution import Context
 from dscheck.trace_validation.semantics.interpreter import Interpreter
@@ -145,6 +146,22 @@ class Attempt:
         """Whether no run exists, with any number of hidden steps."""
         return self.is_exhausted and self.search is not None and not self.search.needs_more_hidden
 
+    @property
+    def ends_in_violation(self) -> bool:
+        """Whether the event at which the search failed fits some state, but violates a property there."""
+        dead_end = self.search.dead_end if self.search else None
+        return dead_end is not None and dead_end.mismatch.finding is not None
+
+
+@dataclass(frozen=True, slots=True)
+class ViolatingRun:
+    """A run that violates a property, and explains more of the log than any run that violates none."""
+
+    violation: DeadEnd | None = None
+    """Its first violation. None if the search was cut short, so that such a run only may exist."""
+    stop: str = ""
+    """Why the search was cut short."""
+
 
 def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
     attempt = _search_with_copies(model, request, budget)
@@ -228,8 +245,8 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
     interpreter = attempt.interpreter
     network = interpreter.context.network
     # Do not guess if the user has named the hidden steps, if no message has occurred (`tables` has an entry
-    # for each class of messages), or if the search has met a violated property.
-    if attempt.request.hidden is not None or not network.tables or interpreter.first_violation:
+    # for each class of messages), or if the event fits and violates a property.
+    if attempt.request.hidden is not None or not network.tables or attempt.ends_in_violation:
         return ""
     steps_by_kind = {"receive": list(interpreter.steps.handlers)}
     # A lost message differs from one that is never received only if the model looks at the network.
@@ -248,9 +265,50 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
             last_event=attempt.furthest + 1,
         )
         probe = _search_with_copies(attempt.model, guessing, budget)
-        if not probe.is_refuted or probe.furthest > attempt.furthest:
+        if not probe.is_refuted or probe.ends_in_violation or find_violating_run(probe, budget):
             return kind
     return ""
+
+
+def find_violating_run(attempt: Attempt, budget: Budget) -> ViolatingRun | None:
+    """Return a run that explains the event at which a refuted attempt failed, or None if there is none.
+
+    A search drops a run when it violates a property. That run may be the real one, although only a later
+    event shows it: a hidden step has broken an invariant, and the next line logs the broken state. So the
+    search is repeated without dropping such runs, up to the failing event.
+
+    The first run that it finds may have an early violation that the log does not need. A binary search then
+    finds the run whose first violation is latest.
+    """
+    if attempt.interpreter.first_violation is None or attempt.ends_in_violation:
+        return None
+    best, latest = _search_tolerantly(attempt, -1, budget), attempt.furthest
+    while best and best.violation and best.violation.progress < latest:
+        middle = (best.violation.progress + latest + 1) // 2
+        run = _search_tolerantly(attempt, middle, budget)
+        if run is None:
+            latest = middle - 1
+        elif run.violation:
+            best = run
+        else:
+            break
+    return best
+
+
+def _search_tolerantly(attempt: Attempt, start: int, budget: Budget) -> ViolatingRun | None:
+    """Search for a run that gets further than the attempt, with no violation in its first `start` events."""
+    request = replace(attempt.request, tolerant_from=start, last_event=attempt.furthest + 1)
+    try:
+        probe = _search_with_copies(attempt.model, request, budget)
+        if probe.is_refuted and may_need_other_order(probe):
+            probe = _search_with_copies(attempt.model, replace(request, compares_order=True), budget)
+    except LogError as error:  # the model's steps may rely on its invariants
+        return ViolatingRun(stop=str(error))
+    if probe.is_refuted:
+        return None
+    if probe.search and probe.fits and (violation := probe.search.goals[0].state.violation):
+        return ViolatingRun(probe.search.violations[violation])
+    return ViolatingRun(stop=probe.stop or f"it may need more hidden steps ({format_option('max_hidden')})")
 
 
 def may_need_other_order(attempt: Attempt) -> bool:

@@ -1,10 +1,11 @@
 """Turns a finished `Attempt` into a `Validation`, the result of `follow`.
 
-`follower` decides which of the three verdicts applies, and calls one method of `Conclusion`:
+`follower` decides which verdict applies, and calls one method of `Conclusion`:
 
-    describe_fit         commit.jsonl fits TwoPhaseCommit
-    describe_mismatch    commit.jsonl does not fit TwoPhaseCommit at line 4 of 4
-    describe_undecided   commit.jsonl is undecided at line 4 of 4
+    describe_fit             commit.jsonl fits TwoPhaseCommit
+    describe_mismatch        commit.jsonl does not fit TwoPhaseCommit at line 4 of 4
+    describe_violating_run   commit.jsonl violates consistent at line 2 of 4
+    describe_undecided       commit.jsonl is undecided at line 4 of 4
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
 from dscheck.histories.errors import HistoryError
 from dscheck.trace_validation.following.accounting import build_account, measure_coverage
-from dscheck.trace_validation.following.attempt import Attempt, describe_interrupt
+from dscheck.trace_validation.following.attempt import Attempt, ViolatingRun, describe_interrupt
 from dscheck.trace_validation.following.decoding import build_rejected_step, build_trace, get_label
 from dscheck.trace_validation.following.rendering import format_variables
 from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
@@ -151,6 +152,21 @@ class Conclusion:
             rejected = build_rejected_step(self._model, mismatch, str(event.where))
             result = replace(result, rejected_step=rejected)
         return self._locate(result, event.where, event.record) if event else result
+
+    def describe_violating_run(self, dead_end: DeadEnd, run: ViolatingRun) -> Validation:
+        """Return the result if the runs without a violation end at `dead_end`, but `run` may get further."""
+        assert dead_end.event is not None
+        if run.violation:
+            result = self.describe_mismatch(run.violation)
+            reason = f"no run without a violation gets past {dead_end.event.where}: {dead_end.mismatch.text}"
+            return replace(result, reasons=(reason, *result.reasons))
+        result = self.describe_mismatch(dead_end)
+        verb = "violate" if self._is_plural else "violates"
+        return replace(
+            result,
+            headline=f"{result.headline}, or {verb} a property",
+            reasons=(*result.reasons, f"whether such a run gets further is unknown: {run.stop}"),
+        )
 
     def _describe_last_records(self, last: Snapshot) -> dict[str, str]:
         """Return the records of the last steps by their places, except for a line that has several."""

@@ -35,6 +35,7 @@ from dscheck.trace_validation.following.accounting import describe_hidden
 from dscheck.trace_validation.following.attempt import (
     Attempt,
     find_unlogged_cause,
+    find_violating_run,
     may_need_other_order,
     search_fully,
 )
@@ -202,6 +203,8 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
 
     if warnings := warn_of_set_order(attempt, budget):
         conclusion = Conclusion(attempt, extra_account + Account(warnings=warnings))
+    if violating_run := find_violating_run(attempt, budget):
+        return conclusion.describe_violating_run(search.dead_end, violating_run)
     return conclusion.describe_mismatch(search.dead_end)
 
 

@@ -33,7 +33,7 @@ from dscheck.trace_validation.semantics.guesses import GuessKind, add_guess
 from dscheck.trace_validation.semantics.mismatch import Mismatch
 from dscheck.trace_validation.semantics.observer import Dependencies
 from dscheck.trace_validation.semantics.sends import list_unshown
-from dscheck.trace_validation.semantics.state import Cells, Location, State, is_variable
+from dscheck.trace_validation.semantics.state import Cells, Location, State, Violation, is_variable
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
@@ -103,13 +103,15 @@ class Search:
         self._streams, self.has_clocks, self._tries_all_orders = streams, has_clocks, tries_all_orders
         self._hidden, self._max_hidden = hidden, request.max_hidden if hidden else 0
         self._keeps_run, self._last_event = request.keep_run, request.last_event
-        self._follows_time = request.follows_time
+        self._follows_time, self._tolerant_from = request.follows_time, request.tolerant_from
         self._is_partial = request.until is not None
         self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
         self._is_linear = len(streams) == 1 and not hidden
         """Whether the only alternatives are other states: there is one stream, and no hidden step."""
-        self._stack: list[tuple[Iterator[_Beam], int]] = []
-        """The untried alternatives, each with the mark to which the base must be undone for them."""
+        self._stack: list[tuple[Iterator[_Beam], int, int]] = []
+        """The untried alternatives, each with the mark to which the base must be undone, and `_progress`."""
+        self._progress = -1
+        """The number of events before the states that are being expanded; -1 before the initial states."""
         self._visited: set[tuple[Position, int]] = set()
         """The position and state hash of what has been tried since the search last had no alternative."""
         self._stream_of: dict[Any, int] = {}
@@ -122,6 +124,8 @@ class Search:
         """An event that follows such a run."""
         self.where = Location("", 0)
         self.dead_end: DeadEnd | None = None
+        self.violations: dict[Violation, DeadEnd] = {}
+        """With `tolerant_from`, where each violation happened, and its explanation."""
         self.order_matters = len(streams) > 1 and bool(hidden)
         """Whether another order of the streams' events could give other states.
 
@@ -140,15 +144,17 @@ class Search:
             while (beam := next(beams, None)) is None:
                 if not self._stack:
                     return
-                beams, mark = self._stack.pop()
+                beams, mark, progress = self._stack.pop()
                 self._base.undo(mark)
+                self._set_progress(progress)
             position, states, is_last = beam
             if not is_last:
-                self._stack.append((beams, self._base.mark()))
+                self._stack.append((beams, self._base.mark(), self._progress))
             self._advance(position, states)
             if self._is_linear and not self._stack and position[0] == self.furthest:
                 position, states = self._follow_stream(position[0], states)
             if self.furthest == self._last_event:
+                self.goals.append(self._take_snapshot(states[0]))
                 return
             heads = [stream.get(index) for stream, index in zip(self._streams, position, strict=True)]
             if any(heads[:1] if self._is_partial else heads):
@@ -177,15 +183,21 @@ class Search:
 
     def _start(self) -> Iterator[_Beam]:
         position = (0,) * len(self._streams)
+        self._set_progress(-1)
         with self._interpreter.observer.collect_mismatches() as mismatches:
             states = self._interpreter.list_initial_states()
         if not states:
             self._note_dead_end(0, None, mismatches[0])
+        self._note_violations(states, None)
         return self._split_into_beams(position, states, is_last=True)
+
+    def _set_progress(self, progress: int) -> None:
+        self._progress = progress
+        self._interpreter.is_tolerant = self._tolerant_from is not None and progress >= self._tolerant_from
 
     def _advance(self, position: Position, states: list[State]) -> None:
         """Make the states current, and free what no alternative needs."""
-        progress = sum(position)
+        self._set_progress(progress := sum(position))
         if progress > self.furthest:
             self.furthest, self._diagnoses = progress, 0
         if self._stack or progress < self.furthest:
@@ -357,6 +369,8 @@ class Search:
             distinct = {self._base.fingerprint(state.delta): state for state in reversed(successors)}
             successors = list(reversed(distinct.values()))
             self._note_differences(successors)
+        if self._interpreter.is_tolerant:
+            self._note_violations(successors, event)
         return successors
 
     def _apply_without_repeats(self, states: Iterable[State], event: Event) -> list[State]:
@@ -436,6 +450,14 @@ class Search:
         if best is None or (progress, mismatch.rank) > (best.progress, best.mismatch.rank):
             assert mismatch.state is not None
             self.dead_end = DeadEnd(progress, event, mismatch, self._take_snapshot(mismatch.state))
+
+    def _note_violations(self, states: list[State], event: Event | None) -> None:
+        """Explain the violations at this event or the hidden steps before it, before the base changes."""
+        for state in states:
+            if (violation := state.violation) and violation not in self.violations:
+                mismatch = self._interpreter.explain_violation(violation)
+                snapshot = self._take_snapshot(violation.after)
+                self.violations[violation] = DeadEnd(self._progress, event, mismatch, snapshot)
 
     def _take_snapshot(self, state: State, *, with_messages: bool = False) -> Snapshot:
         context = self._interpreter.context

@@ -43,7 +43,7 @@ from dscheck.trace_validation.semantics.sends import (
     list_senders,
     note_sends,
 )
-from dscheck.trace_validation.semantics.state import Cells, Location, Move, Path, State
+from dscheck.trace_validation.semantics.state import Cells, Location, Move, Path, State, Violation
 from dscheck.trace_validation.semantics.step_runner import StepRunner
 from dscheck.trace_validation.semantics.steps import (
     Steps,
@@ -88,8 +88,10 @@ class Interpreter:
         self.comparison = LogComparison(context, self.variables, self.steps, self.observer)
         self.first_violation: tuple[str, Location] | None = None
         """The first property that any attempted run violated."""
+        self.is_tolerant = False
+        """Whether a state that violates a property is a successor too."""
         self.violations = 0
-        """The number of attempted steps that violated a property."""
+        """The number of attempted steps that were dropped because they violated a property."""
         self.taken: set[str] = set()
         """The names of the steps that gave a successor, even if the search later dropped that state."""
         self.assigned: dict[str, Location] = {}
@@ -115,7 +117,7 @@ class Interpreter:
                 run.send(message)
             note_sends(run, None)
             state = State(run.delta)
-            if not self._is_violated(self.invariants.check_start(run.delta), None, state, Location("", 0)):
+            if self._admit(self.invariants.check_start(run.delta), None, state, Location("", 0)):
                 states.append(state)
         return states
 
@@ -151,9 +153,7 @@ class Interpreter:
         if reading.assign:
             state = self._assign(state, node, reading.assign, where)
             changed = state.path.move.changed if state.path else ()
-            if self._is_violated(
-                self.invariants.check_change(None, state.delta, changed), None, state, where
-            ):
+            if not self._admit_change(None, state, changed, where):
                 return []
         if reading.action is None and reading.receives is None:
             return self._apply_facts(state, reading, node)
@@ -192,14 +192,15 @@ class Interpreter:
                 self.assigned[name] = where
         move = Move(None, where, False, run.old, changed=_list_changed(run), entries=[*run.changed_entries])
         self.observer.note_owners(run)
-        return State(run.delta, Path(move, state.path), state.guesses)
+        return State(run.delta, Path(move, state.path), state.guesses, state.violation)
 
     def _apply_facts(self, state: State, reading: Reading, node: Node | None) -> list[State]:
         """Apply a reading without a step. Its `sends` must be unshown messages of earlier steps.
 
         Both `before` and `after` describe this one state, so a mismatch in either has the stage BEFORE.
         """
-        after = State(dict(state.delta) if reading.sends else state.delta, state.path, state.guesses)
+        delta = dict(state.delta) if reading.sends else state.delta
+        after = State(delta, state.path, state.guesses, state.violation)
         if not self.comparison.matches_facts(after, node, reading.before, Stage.BEFORE):
             return []
         senders = [node] if node else [None, *self.context.model.layout.nodes]
@@ -277,13 +278,13 @@ class Interpreter:
             copies = {cell: run.delta[cell] for cell in changed if type(cell) is Envelope}
             move = Move(step, where, is_hidden, run.old, run.picks, run.chosen, copies, run.recorded, changed)
             move.entries = tuple(run.changed_entries)
-            after = State(run.delta, Path(move, state.path), self._count_guesses_of_move(state, move, run))
+            guesses = self._count_guesses_of_move(state, move, run)
+            after = State(run.delta, Path(move, state.path), guesses, state.violation)
             if not self.comparison.matches_facts(
                 after, owner, reading.after, Stage.AFTER, (state, step, run)
             ):
                 continue
-            violated = self.invariants.check_change(state.delta, run.delta, changed)
-            if not self._is_violated(violated, state.delta, after, where):
+            if self._admit_change(state.delta, after, changed, where):
                 self.taken.add(step.name)
                 yield after
 
@@ -304,19 +305,34 @@ class Interpreter:
                     guesses = add_guess(guesses, GuessKind.UNMERGED_MESSAGES, type(message).__name__)
         return guesses
 
-    def _is_violated(
-        self, violated: Instance | None, before: Cells | None, after: State, where: Location
+    # -- properties
+
+    def _admit_change(
+        self, before: Cells | None, after: State, changed: Sequence[Any], where: Location
     ) -> bool:
-        """Return whether `violated` is a property and not None. If so, record the violation."""
-        if violated is not None:
-            self.first_violation = self.first_violation or (violated.name, where)
-            self.violations += 1
-            if self.observer.mismatches is not None:
-                finding = self.invariants.explain(violated, before, after.delta)
-                self.observer.reject(
-                    after, Mismatch(Stage.PROPERTY, f"{violated.name} is violated", finding=finding)
-                )
-        return violated is not None
+        """Check the properties after a change, unless the run has violated one already."""
+        if after.violation:
+            return True
+        return self._admit(self.invariants.check_change(before, after.delta, changed), before, after, where)
+
+    def _admit(self, violated: Instance | None, before: Cells | None, after: State, where: Location) -> bool:
+        """Record the violation, if there is one, and return whether the search may go on from `after`."""
+        if violated is None:
+            return True
+        self.first_violation = self.first_violation or (violated.name, where)
+        violation = Violation(violated, before, after.copy())
+        if self.is_tolerant:
+            after.violation = violation
+            return True
+        self.violations += 1
+        if self.observer.mismatches is not None:
+            self.observer.reject(after, self.explain_violation(violation))
+        return False
+
+    def explain_violation(self, violation: Violation) -> Mismatch:
+        instance, after = violation.instance, violation.after
+        finding = self.invariants.explain(instance, violation.before, after.delta)
+        return Mismatch(Stage.PROPERTY, f"{instance.name} is violated", finding=finding, state=after)
 
 
 def _list_changed(run: Execution) -> list[Any]:

@@ -135,15 +135,27 @@ def _collect_writes(links: Sequence[Path]) -> Entries:
     return writes
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Violation:
+    """A property that a run has violated. The deltas are valid only until the base changes."""
+
+    instance: Instance
+    before: Cells | None
+    """The delta before the violating step; None for an initial state or an assignment."""
+    after: State
+
+
 @dataclass(slots=True)
 class State:
     delta: Cells
     path: Path | None = None
     guesses: GuessCounts = field(default_factory=dict)
+    violation: Violation | None = None
+    """The first violation on the path. Such a state is kept only with `Request.tolerant_from`."""
 
     def copy(self) -> State:
         """Return the same state, whose guesses can be replaced. The delta is shared."""
-        return State(self.delta, self.path, self.guesses)
+        return State(self.delta, self.path, self.guesses, self.violation)
 
 
 def is_variable(cell: Cell) -> bool:
