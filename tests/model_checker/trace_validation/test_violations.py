@@ -147,6 +147,49 @@ def test_both_causes_are_named_if_the_runs_after_a_violation_cannot_all_be_searc
     assert result.finding is None
 
 
+class Doomed(Tank):
+    """Each outcome of `fail` violates another property."""
+
+    @action
+    def fail(self):
+        self.level = choose([2, 3, -1])
+
+    @action
+    def inspect(self):
+        assert self.level != 2
+
+    @always
+    def is_not_negative(self):
+        return self.level >= 0
+
+
+@pytest.mark.parametrize(("level", "name"), [(2, "is_safe"), (3, "is_safe"), (-1, "is_not_negative")])
+def test_later_lines_decide_which_violation_happened(level, name):
+    result = follow(Doomed, [{"action": "fail"}, {"action": "wait"}, {"level": level}])
+    assert result.headline.endswith(f"violates {name} at line 1 of 3")
+    assert result.trace.steps[-1].chosen == (str(level),)
+
+
+def test_the_other_property_is_named_if_the_log_does_not_decide():
+    result = follow(Doomed, [{"action": "fail"}])
+    assert result.finding.name == "is_safe"
+    assert result.reasons == ("other runs that fit a part of the log violate is_not_negative",)
+
+
+@pytest.mark.parametrize("record", [{"action": "inspect"}, {"action": "no_such_step"}])
+def test_an_error_after_a_violation_leaves_open_which_one_happened(record):
+    result = follow(Doomed, [{"action": "fail"}, record])
+    assert (result.verdict, result.line) == (Verdict.VIOLATED, 1)
+    assert result.reasons[0].startswith("the rest of the log may show another violation instead: ")
+
+
+def test_the_headline_of_several_runs_tells_violations_from_mismatches():
+    log = [{"run": 1, "action": "wait"}, {"run": 2, "action": "fail"}]
+    assert follow(Doomed, log, each="run").headline == "1 of 2 runs violates a property of Doomed"
+    mixed = follow(Doomed, [*log, {"run": 3, "level": 1}], each="run")
+    assert mixed.headline == "2 of 3 runs do not fit Doomed, or violate a property"
+
+
 class Fill(Message): ...
 
 

@@ -32,7 +32,6 @@ from dscheck.trace_validation.following.search import DeadEnd, Search
 from dscheck.trace_validation.inputs.events import EventReader, Restart, locate_error
 from dscheck.trace_validation.inputs.logs import open_log
 from dscheck.trace_validation.inputs.streams import Stream, open_streams
-from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.semantics.execution import Context
 from dscheck.trace_validation.semantics.interpreter import Interpreter
@@ -87,6 +86,17 @@ class Attempt:
             Restart: A record needs other parameters of the model.
             DscheckError: There is an error in the log, the mapping or the model.
         """
+        try:
+            self._search()
+        except DscheckError as error:
+            # After a violation, a step may fail because it relies on the invariant. The log is refuted by
+            # then, so that error, or one in a later line, only ends the search.
+            if self.request.tolerant_from is None or isinstance(error, NeedsPrecision):
+                raise
+            self.stop = str(error)
+        return self
+
+    def _search(self) -> None:
         request = self.request
         try:
             self.streams, has_clocks = open_streams(self.reader, self.logs, request)
@@ -111,7 +121,6 @@ class Attempt:
         finally:
             # All passes share this dict of the properties that have failed.
             request.failures.update(self.interpreter.invariants.failures)
-        return self
 
     def _poll(self) -> None:
         self._steps += 1
@@ -157,10 +166,13 @@ class Attempt:
 class ViolatingRun:
     """A run that violates a property, and explains more of the log than any run that violates none."""
 
-    violation: DeadEnd | None = None
+    violation: DeadEnd | None
     """Its first violation. None if the search was cut short, so that such a run only may exist."""
-    stop: str = ""
-    """Why the search was cut short."""
+    events: int
+    """The number of events that it explains."""
+    stop: str
+    """Why the search for a run that explains more was cut short; empty if it was not."""
+    was_interrupted: bool
 
 
 def search_fully(model: Model, request: Request, budget: Budget) -> Attempt:
@@ -271,44 +283,45 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
 
 
 def find_violating_run(attempt: Attempt, budget: Budget) -> ViolatingRun | None:
-    """Return a run that explains the event at which a refuted attempt failed, or None if there is none.
+    """Return a violating run that explains the log better than the dead end of a refuted attempt, if any.
 
     A search drops a run when it violates a property. That run may be the real one, although only a later
     event shows it: a hidden step has broken an invariant, and the next line logs the broken state. So the
-    search is repeated without dropping such runs, up to the failing event.
+    search is repeated without dropping such runs. If there are several, it goes on beyond the failing event,
+    since the rest of the log may rule some out.
 
     The first run that it finds may have an early violation that the log does not need. A binary search then
-    finds the run whose first violation is latest.
+    finds the run that gets as far, and whose first violation is latest.
     """
-    if attempt.interpreter.first_violation is None or attempt.ends_in_violation:
+    dropped, failing = len(attempt.interpreter.dropped), attempt.furthest + 1
+    if dropped == 0 or (dropped == 1 and attempt.ends_in_violation):
         return None
-    best, latest = _search_tolerantly(attempt, -1, budget), attempt.furthest
-    while best and best.violation and best.violation.progress < latest:
+    best = _search_tolerantly(attempt, -1, failing if dropped == 1 else attempt.request.last_event, budget)
+    explained = failing if attempt.ends_in_violation else attempt.furthest
+    if not best.stop and best.events <= explained:
+        return None
+    run, latest = best, attempt.furthest
+    while best.violation and best.violation.progress < latest and not run.was_interrupted:
         middle = (best.violation.progress + latest + 1) // 2
-        run = _search_tolerantly(attempt, middle, budget)
-        if run is None:
-            latest = middle - 1
-        elif run.violation:
-            best = run
+        run = _search_tolerantly(attempt, middle, best.events, budget)
+        if run.violation and run.events == best.events:
+            best = replace(best, violation=run.violation)
         else:
-            break
+            latest = middle - 1
     return best
 
 
-def _search_tolerantly(attempt: Attempt, start: int, budget: Budget) -> ViolatingRun | None:
-    """Search for a run that gets further than the attempt, with no violation in its first `start` events."""
-    request = replace(attempt.request, tolerant_from=start, last_event=attempt.furthest + 1)
-    try:
-        probe = _search_with_copies(attempt.model, request, budget)
-        if probe.is_refuted and may_need_other_order(probe):
-            probe = _search_with_copies(attempt.model, replace(request, compares_order=True), budget)
-    except LogError as error:  # the model's steps may rely on its invariants
-        return ViolatingRun(stop=str(error))
-    if probe.is_refuted:
-        return None
-    if probe.search and probe.fits and (violation := probe.search.goals[0].state.violation):
-        return ViolatingRun(probe.search.violations[violation])
-    return ViolatingRun(stop=probe.stop or f"it may need more hidden steps ({format_option('max_hidden')})")
+def _search_tolerantly(attempt: Attempt, start: int, last_event: int | None, budget: Budget) -> ViolatingRun:
+    """Search for the run that gets furthest, among those with no violation in their first `start` events."""
+    request = replace(attempt.request, tolerant_from=start, last_event=last_event)
+    probe = _search_with_copies(attempt.model, request, budget)
+    if probe.is_refuted and may_need_other_order(probe):
+        probe = _search_with_copies(attempt.model, replace(request, compares_order=True), budget)
+    stop = probe.stop
+    if probe.is_exhausted and not probe.is_refuted:
+        stop = f"it may need more hidden steps ({format_option('max_hidden')})"
+    violation = probe.search.violation if probe.search and probe.furthest > attempt.furthest else None
+    return ViolatingRun(violation, probe.furthest, stop, probe.was_interrupted)
 
 
 def may_need_other_order(attempt: Attempt) -> bool:

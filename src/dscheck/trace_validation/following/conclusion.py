@@ -135,6 +135,8 @@ class Conclusion:
             arguments = f" for {finding.arguments_text}" if finding.arguments else ""
             verb = "violate" if self._is_plural else "violates"
             headline, reasons = f"{self._subject} {verb} {finding.name}{arguments} {place}", []
+            if others := sorted({name for name, _, _ in self._attempt.interpreter.dropped} - {finding.name}):
+                reasons.append(f"other runs that fit a part of the log violate {join_with_and(others)}")
         elif mismatch.cells:
             last_write = _describe_last_write(dead_end)
             reasons.append(last_write)
@@ -155,18 +157,21 @@ class Conclusion:
 
     def describe_violating_run(self, dead_end: DeadEnd, run: ViolatingRun) -> Validation:
         """Return the result if the runs without a violation end at `dead_end`, but `run` may get further."""
-        assert dead_end.event is not None
-        if run.violation:
-            result = self.describe_mismatch(run.violation)
-            reason = f"no run without a violation gets past {dead_end.event.where}: {dead_end.mismatch.text}"
-            return replace(result, reasons=(reason, *result.reasons))
-        result = self.describe_mismatch(dead_end)
-        verb = "violate" if self._is_plural else "violates"
-        return replace(
-            result,
-            headline=f"{result.headline}, or {verb} a property",
-            reasons=(*result.reasons, f"whether such a run gets further is unknown: {run.stop}"),
-        )
+        result = self.describe_mismatch(run.violation or dead_end)
+        if result.finding is None:
+            verb = "violate" if self._is_plural else "violates"
+            return replace(
+                result,
+                headline=f"{result.headline}, or {verb} a property",
+                reasons=(*result.reasons, f"whether such a run gets further is unknown: {run.stop}"),
+            )
+        reasons = []
+        if dead_end.event and not dead_end.mismatch.finding:
+            where, text = dead_end.event.where, dead_end.mismatch.text
+            reasons.append(f"no run without a violation gets past {where}: {text}")
+        if run.stop:
+            reasons.append(f"the rest of the log may show another violation instead: {run.stop}")
+        return replace(result, reasons=(*reasons, *result.reasons))
 
     def _describe_last_records(self, last: Snapshot) -> dict[str, str]:
         """Return the records of the last steps by their places, except for a line that has several."""

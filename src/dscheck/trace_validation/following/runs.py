@@ -155,8 +155,8 @@ def _combine_runs(
     undecided = count - fitting - violated
     failed_advisory = tuple(dict.fromkeys(name for run in runs for name in run.failed_advisory))
     if violated:
-        verdict, verb = Verdict.VIOLATED, "does" if violated == 1 else "do"
-        headline = f"{violated:,} of {plural(count, 'run')} {verb} not fit {worst.model}"
+        verdict, failure = Verdict.VIOLATED, _describe_failures(runs, violated, worst.model)
+        headline = f"{violated:,} of {plural(count, 'run')} {failure}"
     elif undecided:
         headline = f"{undecided:,} of {plural(count, 'run')} {'is' if undecided == 1 else 'are'} undecided"
     elif verdict is Verdict.HOLDS:
@@ -187,6 +187,14 @@ def _combine_runs(
         run=None,
         runs=tuple(runs),
     )
+
+
+def _describe_failures(runs: Sequence[Validation], refuted: int, model: str) -> str:
+    violating = sum(run.finding is not None for run in runs)
+    do, violate = ("does", "violates") if refuted == 1 else ("do", "violate")
+    if violating == refuted:
+        return f"{violate} a property of {model}"
+    return f"{do} not fit {model}" + (f", or {violate} a property" if violating else "")
 
 
 def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:

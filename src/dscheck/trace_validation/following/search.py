@@ -124,8 +124,10 @@ class Search:
         """An event that follows such a run."""
         self.where = Location("", 0)
         self.dead_end: DeadEnd | None = None
-        self.violations: dict[Violation, DeadEnd] = {}
+        self._violations: dict[Violation, DeadEnd] = {}
         """With `tolerant_from`, where each violation happened, and its explanation."""
+        self.violation: DeadEnd | None = None
+        """With `tolerant_from`, the first violation of a run that explains the most events."""
         self.order_matters = len(streams) > 1 and bool(hidden)
         """Whether another order of the streams' events could give other states.
 
@@ -200,6 +202,8 @@ class Search:
         self._set_progress(progress := sum(position))
         if progress > self.furthest:
             self.furthest, self._diagnoses = progress, 0
+            if violation := states[0].violation:
+                self.violation = self._violations[violation]
         if self._stack or progress < self.furthest:
             self._base.absorb(states)
             return
@@ -454,10 +458,10 @@ class Search:
     def _note_violations(self, states: list[State], event: Event | None) -> None:
         """Explain the violations at this event or the hidden steps before it, before the base changes."""
         for state in states:
-            if (violation := state.violation) and violation not in self.violations:
+            if (violation := state.violation) and violation not in self._violations:
                 mismatch = self._interpreter.explain_violation(violation)
                 snapshot = self._take_snapshot(violation.after)
-                self.violations[violation] = DeadEnd(self._progress, event, mismatch, snapshot)
+                self._violations[violation] = DeadEnd(self._progress, event, mismatch, snapshot)
 
     def _take_snapshot(self, state: State, *, with_messages: bool = False) -> Snapshot:
         context = self._interpreter.context

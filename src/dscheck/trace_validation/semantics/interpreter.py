@@ -92,6 +92,8 @@ class Interpreter:
         """Whether a state that violates a property is a successor too."""
         self.violations = 0
         """The number of attempted steps that were dropped because they violated a property."""
+        self.dropped: set[tuple[str, Location, int]] = set()
+        """The distinct states that were dropped so: the property, the line, and the hash of each."""
         self.taken: set[str] = set()
         """The names of the steps that gave a successor, even if the search later dropped that state."""
         self.assigned: dict[str, Location] = {}
@@ -325,6 +327,7 @@ class Interpreter:
             after.violation = violation
             return True
         self.violations += 1
+        self.dropped.add((violated.name, where, self.context.base.fingerprint(after.delta)))
         if self.observer.mismatches is not None:
             self.observer.reject(after, self.explain_violation(violation))
         return False
