@@ -226,6 +226,21 @@ def test_a_violation_that_only_another_log_shows_is_reported(tmp_path):
     assert (result.file, result.line) == (str(filling), 1)
 
 
+def test_a_violation_that_only_another_order_of_the_logs_reaches_is_reported(tmp_path):
+    class Pressurized(Tank):
+        @action
+        def pressurize(self):
+            self.level = 2 * self.level + 1
+
+    (first := tmp_path / "a.jsonl").write_text('{"action": "pressurize"}\n')
+    (second := tmp_path / "b.jsonl").write_text(
+        '{"action": "fill", "before": {"level": 0}, "after": {"level": 1}}\n'
+    )
+    result = follow(Pressurized, first, second)
+    assert result.finding.name == "is_safe"
+    assert (result.file, result.line) == (str(first), 1)
+
+
 def find_outcome(log, hidden):
     """Return the result by the definition. A state is its level, its spill, and whether its run is safe."""
 

@@ -201,7 +201,7 @@ def _search_with_copies(model: Model, request: Request, budget: Budget) -> Attem
        condition false.
     4. Otherwise the merging search gets its pass in all orders too, and the better of the two results is
        returned. A run is better than an undecided search, which is better than a refutation. Of two equal
-       results, the one that got further is better.
+       results, the one that got further is better, and then the one that met more violations.
     """
     merging = Attempt(model, request, budget).run()
     has_tried_all_orders = not _has_merged(merging)
@@ -214,9 +214,11 @@ def _search_with_copies(model: Model, request: Request, budget: Budget) -> Attem
         return counting
     if not has_tried_all_orders:
         merging = _try_all_orders(merging, budget)
-    return max(
-        merging, counting, key=lambda attempt: (attempt.fits, not attempt.is_refuted, attempt.furthest)
-    )
+    return max(merging, counting, key=_rank)
+
+
+def _rank(attempt: Attempt) -> tuple[int, ...]:
+    return attempt.fits, not attempt.is_refuted, attempt.furthest, len(attempt.interpreter.dropped)
 
 
 def _has_merged(attempt: Attempt) -> bool:
@@ -242,8 +244,9 @@ def _try_all_orders(attempt: Attempt, budget: Budget) -> Attempt:
         return attempt
     thorough = Attempt(attempt.model, replace(attempt.request, tries_all_orders=True), budget).run()
     # Keep the first result if the second adds nothing. Whether messages were merged counts too, because
-    # it decides whether the caller searches with counting.
+    # it decides whether the caller searches with counting. So does a violation, which may explain the log.
     is_no_better = thorough.is_refuted and thorough.furthest <= attempt.furthest
+    is_no_better &= not thorough.interpreter.dropped
     return attempt if is_no_better and _has_merged(attempt) == _has_merged(thorough) else thorough
 
 
