@@ -14,6 +14,7 @@ import pytest
 from dscheck import DscheckError
 from dscheck.recording.processes import limit_starts
 from dscheck.testing import ProgramFailed, command, concurrently, database, serve
+from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from handlers.checks import fails, is_refused, passes
 
 pytestmark = [pytest.mark.server, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
@@ -107,12 +108,30 @@ def test_work_after_the_response_can_race(app, store):
     assert "No serial order" in fails(post_twice(app, "/later"), store)
 
 
-def test_late_write_of_a_periodic_thread_is_awaited(store):
-    env = {"REDIS_PORT": store.port, "RUNS_JOBS": 1}
+def test_late_write_of_a_periodic_thread_is_awaited(store, tmp_path, monkeypatch):
+    due, wait_for_activity = tmp_path / "due", ProgramScheduler._wait_for_activity
+
+    def run_a_job_once_idle(*arguments):
+        due.touch()
+        try:
+            return wait_for_activity(*arguments)
+        finally:
+            due.unlink()
+
+    monkeypatch.setattr(ProgramScheduler, "_wait_for_activity", run_a_job_once_idle)
+    env = {"REDIS_PORT": store.port, "JOBS_ARE_DUE": str(due)}
     with serve([*COUNTER, "$PORT"], env=env, max_sleep=0.5) as app:
         summary = passes(post_twice(app, "/queued"), store, allow_vacuous=True, schedules=4)
     assert "which are only a sample" in summary
     assert "waited for something that dscheck cannot see" in summary
+
+
+def test_a_pass_names_the_ignored_timers_of_a_periodic_thread(app, store, tmp_path):
+    assumption = "no race depends on a timer in a periodic thread of"
+    assert assumption not in passes(post_twice(app, "/atomic"), store)
+    env = {"REDIS_PORT": store.port, "JOBS_ARE_DUE": str(tmp_path / "due")}
+    with serve([*COUNTER, "$PORT"], env=env, max_sleep=0.05) as polling:
+        assert assumption in passes(post_twice(polling, "/atomic"), store)
 
 
 def test_restart_resets_the_memory(store):

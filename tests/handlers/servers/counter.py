@@ -7,7 +7,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-due_times = []
+jobs = []
 visits = 0
 mutex = threading.Lock()
 
@@ -45,11 +45,11 @@ def count_with_mutex():
 
 
 def run_jobs():
+    """Poll for jobs, which are due while the file JOBS_ARE_DUE exists."""
     while True:
         time.sleep(0.02)
-        while due_times and due_times[0] < time.monotonic():
-            due_times.pop(0)
-            call("INCR", "n")
+        if jobs and os.path.exists(os.environ["JOBS_ARE_DUE"]):
+            call(*jobs.pop(0))
 
 
 def wait_forever():
@@ -62,7 +62,7 @@ ROUTES = {
     "/slow": lambda: count(0.15),
     "/slower": lambda: count(2),
     "/later": lambda: threading.Timer(0.005, count).start(),
-    "/queued": lambda: due_times.append(time.monotonic() + 0.02),
+    "/queued": lambda: jobs.append(("INCR", "n")),
     "/atomic": lambda: call("INCR", "n"),
     "/memory": count_in_memory,
     "/error": lambda: claim(lambda: 1 / 0),
@@ -85,7 +85,7 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
 
 
-if "RUNS_JOBS" in os.environ:
+if "JOBS_ARE_DUE" in os.environ:
     threading.Thread(target=run_jobs, daemon=True).start()
 if sys.argv[1].isdigit():
     ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever(poll_interval=60)

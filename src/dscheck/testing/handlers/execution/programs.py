@@ -85,6 +85,10 @@ class ProgramScheduler(RelayScheduler):
         if is_stuck and self._calls and (self._list_stalled() or not runnable):
             return self._wait_for_answer(current)
         if is_stuck and (programs := {one for one in self.record.programs if one.probe.hides_timers}):
+            # If such a timer expires while the program is busy, its request seems caused by the last step.
+            self.record.assumptions.update(
+                f"no race depends on a timer in a periodic thread of {one.name}" for one in programs
+            )
             return self._wait_for_activity(current, programs, max(one.max_sleep for one in programs))
         return runnable
 
