@@ -32,6 +32,7 @@ EXIT_EVENT: Final = "dscheck_exit"
 LOSS_EVENT: Final = "dscheck_loss"
 """The event that says that reports may have been erased all the same."""
 _F_SETOWN_EX: Final = 15
+_LISTING_ATTEMPTS: Final = 20
 
 
 @dataclass
@@ -53,7 +54,8 @@ class _File:
                 with suppress(OSError):
                     if descriptor.samefile(self.path):
                         words = Path(f"/proc/{process}/fdinfo/{descriptor.name}").read_text("utf-8").split()
-                        if not int(words[words.index("flags:") + 1], 8) & os.O_APPEND:
+                        flags = int(words[words.index("flags:") + 1], 8)
+                        if flags & (os.O_WRONLY | os.O_RDWR) and not flags & os.O_APPEND:
                             return True
         return False
 
@@ -62,13 +64,14 @@ def _list_lease_breakers(path: Path) -> list[str]:
     """Return the ids of the processes whose `open` waits for the lease on a file; none if that is unknown.
 
     /proc/locks names the file by its inode, and has a line with an arrow below it for each such process.
+    The kernel lists one page at a time, and skips entries if other locks are released in between.
     """
-    try:
-        locks, inode = Path("/proc/locks").read_text("utf-8"), path.stat().st_ino
-    except OSError:
-        return []
-    lease = re.search(rf":{inode} .*(\n.*->.*)*", locks)
-    return re.findall(r"BREAKER +\w+ +(\d+)", lease[0]) if lease else []
+    with suppress(OSError):
+        pattern = rf":{path.stat().st_ino} .*(\n.*->.*)*"
+        for _ in range(_LISTING_ATTEMPTS):
+            if lease := re.search(pattern, Path("/proc/locks").read_text("utf-8")):
+                return re.findall(r"BREAKER +\w+ +(\d+)", lease[0])
+    return []
 
 
 class AssertionFiles:

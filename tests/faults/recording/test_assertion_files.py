@@ -3,7 +3,10 @@
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from itertools import cycle
 from pathlib import Path
+from threading import current_thread
 
 import pytest
 
@@ -65,16 +68,39 @@ def test_without_leases_an_emptied_file_is_read_again_and_is_a_doubt(files, monk
     assert "overwritten" in str(reader.account.untested)
 
 
+@contextmanager
+def open_at_the_same_moment(files, path, mode):
+    """Yield two writers that have waited for the same lease."""
+    with ThreadPoolExecutor() as pool, files._lock:
+        opened = [pool.submit(path.open, mode, buffering=0) for _ in range(2)]
+        assert wait_until(lambda: len(assertion_files._list_lease_breakers(path)) == 2, 40)
+    with opened[0].result() as first, opened[1].result() as second:
+        yield first, second
+
+
 @with_leases
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["wb", "ab"])
 def test_writers_that_open_at_the_same_moment_must_append(files, mode):
     path = files.create("api")
-    with ThreadPoolExecutor() as pool, files._lock:
-        opened = [pool.submit(path.open, mode, buffering=0) for _ in range(2)]
-        assert wait_until(lambda: Path("/proc/locks").read_text().count(f"WRITE {os.getpid()} <") == 2, 40)
-    with opened[0].result() as first, opened[1].result() as second:
+    with path.resolve().open("rb"), open_at_the_same_moment(files, path, mode) as (first, second):
         first.write(FAILURE)
         second.write(SUCCESS)
-        reader = read(files)
+        reader = read(files)  # a descriptor that only reads, like that of the lease, overwrites nothing
     assert (bool(reader.failure), bool(reader.account.untested)) == (mode == "ab", mode == "wb")
+
+
+@with_leases
+@pytest.mark.slow
+def test_lease_that_a_listing_of_locks_skips_is_looked_up_again(files, monkeypatch):
+    read_text, is_skipping = Path.read_text, cycle([True, False])
+
+    def skip_lease_every_other_time(path, *arguments):
+        is_skipped = path == Path("/proc/locks") and current_thread() is files._thread and next(is_skipping)
+        return "" if is_skipped else read_text(path, *arguments)
+
+    monkeypatch.setattr(Path, "read_text", skip_lease_every_other_time)
+    with open_at_the_same_moment(files, files.create("api"), "wb") as (first, second):
+        first.write(FAILURE)
+        second.write(SUCCESS)
+        assert "overwritten" in str(read(files).account.untested)
