@@ -1,5 +1,6 @@
 """The calls between dscheck and the client program, here between two threads."""
 
+import sys
 from contextlib import contextmanager, suppress
 from decimal import Decimal
 from queue import SimpleQueue
@@ -54,10 +55,9 @@ class Store:
             raise
 
 
-@pytest.fixture
-def pair():
-    """Return an object and its proxy."""
-    store, requests, replies = Store(), SimpleQueue(), SimpleQueue()
+@contextmanager
+def open_proxy(store):
+    requests, replies = SimpleQueue(), SimpleQueue()
     server = QueuePeer(SimpleNamespace(get=lambda: store), requests, replies)
 
     def serve():
@@ -67,9 +67,18 @@ def pair():
 
     thread = Thread(target=serve)
     thread.start()
-    yield store, QueuePeer(None, replies, requests).call_root("get")
-    requests.put(None)
-    thread.join()
+    try:
+        yield QueuePeer(None, replies, requests).call_root("get")
+    finally:
+        requests.put(None)
+        thread.join()
+
+
+@pytest.fixture
+def pair():
+    """Return an object and its proxy."""
+    with open_proxy(store := Store()) as proxy:
+        yield store, proxy
 
 
 def test_data_is_copied_and_other_objects_keep_their_identity(pair):
@@ -117,6 +126,31 @@ def test_exception_of_a_class_without_a_name_matches_that_class(pair):
     with pytest.raises(proxy.seen[0]) as raised:
         proxy.fail()
     assert isinstance(raised.value, KeyError)
+
+
+def test_classes_of_a_file_that_is_loaded_again_replace_those_of_the_same_names(monkeypatch):
+    for _ in range(2):
+        module = SimpleNamespace(
+            Mine=type("Mine", (Store,), {"__module__": "reloaded"}),
+            Busy=type("Busy", (Exception,), {"__module__": "reloaded"}),
+        )
+        monkeypatch.setitem(sys.modules, "reloaded", module)
+        store = module.Mine()
+        store.error = module.Busy()
+        with open_proxy(store) as proxy:
+            with pytest.raises(module.Busy):
+                proxy.fail()
+            assert proxy.__class__ is module.Mine
+
+
+def test_substitute_class_stays_if_its_module_is_imported_during_a_run(pair, monkeypatch):
+    store, proxy = pair
+    store.seen = [type("Late", (KeyError,), {"__module__": "late"})]
+    store.error = store.seen[0]()
+    (substitute,) = proxy.seen
+    monkeypatch.setitem(sys.modules, "late", SimpleNamespace(Late=store.seen[0]))
+    with pytest.raises(substitute):
+        proxy.fail()
 
 
 def test_context_manager_gets_its_own_exception_back(pair):

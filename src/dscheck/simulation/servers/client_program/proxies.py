@@ -122,6 +122,8 @@ class Peer(ABC):
         self._handles, self._numbers = {id(root): 0}, count(1)
         self._proxies: dict[int, Proxy] = {0: Proxy(self, 0)}
         self._errors: dict[int, BaseException] = {}
+        self._classes: dict[_Class, type] = {}
+        """Kept only for this peer, since a later one's file of the same name has other classes."""
 
     @abstractmethod
     def get_channel(self) -> Channel:
@@ -198,14 +200,24 @@ class Peer(ABC):
             case "error", copy:
                 return self._rebuild_error(copy)
             case "error class", described:
-                return _find_class(described)
+                return self._find_class(described)
             case "bytes", data:
                 return data
             case "proxy", handle, described, methods:
                 if handle not in self._proxies:
-                    self._proxies[handle] = _build_proxy_class(described, methods)(self, handle)
+                    proxy_class = _build_proxy_class(self._find_class(described), methods)
+                    self._proxies[handle] = proxy_class(self, handle)
                 return self._proxies[handle]
         return None
+
+    def _find_class(self, described: _Class) -> type:
+        """Return the class if this process has imported it, or else a substitute with the same bases."""
+        if described not in self._classes:
+            found = _find_imported_class(described)
+            if found is None:
+                found = _build_substitute_class(described, tuple(map(self._find_class, described.bases)))
+            self._classes[described] = found
+        return self._classes[described]
 
     def _copy_error(self, error: BaseException, causes: int) -> _Error:
         if (number := getattr(error, _REMOTE_NUMBER, None)) is None:
@@ -288,15 +300,15 @@ def _list_methods(cls: type) -> str:
     )
 
 
-@cache
-def _find_class(described: _Class) -> type:
-    """Return the class if this process has imported it, and otherwise a substitute with the same bases."""
+def _find_imported_class(described: _Class) -> type | None:
     with suppress(KeyError, AttributeError):
-        if isinstance(
-            found := reduce(getattr, described.name.split("."), sys.modules[described.module]), type
-        ):
-            return found
-    bases = tuple(map(_find_class, described.bases))
+        found = reduce(getattr, described.name.split("."), sys.modules[described.module])
+        return found if isinstance(found, type) else None
+    return None
+
+
+@cache
+def _build_substitute_class(described: _Class, bases: tuple[type, ...]) -> type:
     name, attributes = described.name.rpartition(".")[2], {"__module__": described.module}
     with suppress(TypeError):  # such as a class of an extension module that cannot be extended
         return type(name, bases, attributes)
@@ -306,9 +318,9 @@ def _find_class(described: _Class) -> type:
 
 
 @cache
-def _build_proxy_class(described: _Class, methods: str) -> type[Proxy]:
+def _build_proxy_class(real_class: type, methods: str) -> type[Proxy]:
     members = {name: partialmethod(Proxy._call, name) for name in methods.split()}
-    return type(described.name, (Proxy,), {**members, "_real_class": _find_class(described)})
+    return type(real_class.__qualname__, (Proxy,), {**members, "_real_class": real_class})
 
 
 @cache
