@@ -110,6 +110,9 @@ class Rules:
     restarts_with_backoff: bool = _since(8)
     """A role with `restarts` pauses longer after each failure, and the final checks allow for that."""
 
+    collects_by_messages: bool = _since(8)
+    """The client program collects its garbage after a number of messages, instead of allocations."""
+
 
 @cache
 def find_rules(revision: int = REVISION) -> Rules:

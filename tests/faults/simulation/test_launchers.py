@@ -21,12 +21,12 @@ LIBRARY = (
 )
 """Compiling it imports `unicodedata`, and prints a warning."""
 SENSITIVE = """
-import gc, importlib.metadata
+import importlib.metadata
 from dscheck import simulate_system
 
 def observe(self, node):
     import library
-    return len(importlib.metadata.entry_points(group="none")), gc.get_count()
+    return len(importlib.metadata.entry_points(group="none"))
 
 def act(self, client):
     client.run("observe")
@@ -80,6 +80,6 @@ def test_application_has_the_same_run_under_each_launcher(tmp_path, recwarn):
 
     output = launch("-Bm", "pytest", "tests/office.py")
     assert json.loads((tmp_path / "run/plan.json").read_text())["system"]["client_program"], output
-    assert "repeated exactly" in launch(script, "replay", "run")
+    assert "repeated exactly" in (output := launch(script, "replay", "run")), output
     compileall.compile_dir(folder, quiet=1)
-    assert "repeated exactly" in launch("-m", "dscheck", "replay", "run")
+    assert "repeated exactly" in (output := launch("-m", "dscheck", "replay", "run")), output

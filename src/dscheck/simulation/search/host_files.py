@@ -135,7 +135,7 @@ class HostFiles:
                 yield Fact("host file", f"{first} {phrase}{rest}", "warning")
                 break
         if not (likely or missing):
-            yield Fact("host", "its PATH, kernel and CPU were not compared, and can matter", "note")
+            yield Fact("host", "its environment, kernel and CPU were not compared, and can matter", "note")
 
     def _list_lacking_in(self, other: HostFiles) -> list[str]:
         """Return the files that the other run has with another content, or not even in another folder."""

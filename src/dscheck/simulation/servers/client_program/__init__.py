@@ -13,6 +13,7 @@ In reading order:
     remote   dscheck's side
     node     the program's machine
     main     the program, which finds the user's modules with `search_path`
+    garbage  decides when the program collects its garbage
     proxies  passes calls, results and exceptions between the two sides
 
 A *channel* joins one task of dscheck with one thread of the program. Each may call the other while it waits

@@ -29,6 +29,7 @@ from dscheck.recording.processes import Server, build_user_options, limit_starts
 from dscheck.recording.runtime import Runtime, set_default_runtime
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.launcher import WatchedFolder
+from dscheck.simulation.servers.client_program.garbage import GarbageCollector
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
 from dscheck.simulation.servers.client_program.search_path import SEARCH_PATH_VARIABLE, CallersModules
 from dscheck.simulation.servers.refusals import watch_deletions
@@ -55,7 +56,10 @@ class _ThreadChannel(Channel):
         self._dscheck.write(encode_frame(self.number, message))
 
     def receive(self) -> bytes:
-        return self.inbox.get()
+        message = self.inbox.get()
+        if self._dscheck.collector:
+            self._dscheck.collector.count_message()
+        return message
 
 
 class _Dscheck(Peer):
@@ -67,6 +71,7 @@ class _Dscheck(Peer):
         self._socket.connect((address, 1))
         self._channels: dict[int, _ThreadChannel] = {}
         self._thread, self._own_numbers = threading.local(), count(-1, -1)
+        self.collector: GarbageCollector | None = None
 
     def write(self, data: bytes) -> None:
         with self._lock:
@@ -141,6 +146,11 @@ class _Program(Runtime):
         gc.freeze()
         gc.collect()
         gc.enable()
+
+    def collect_by_messages(self) -> None:
+        """Follow the rule `collects_by_messages`."""
+        self.reset_collector()
+        self.dscheck.collector = GarbageCollector()
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""

@@ -76,7 +76,9 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
             target.list_options(syncs=syncs),
         )
         started = node.peer.call_root("start", *options, current_formatter() is format_flag)
-        if rules.fixes_imports:
+        if rules.collects_by_messages:
+            node.peer.call_root("collect_by_messages")
+        elif rules.fixes_imports:
             node.peer.call_root("reset_collector")
         yield started.__enter__()
 
