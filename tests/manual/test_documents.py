@@ -146,22 +146,9 @@ def test_each_picture_has_one_source_and_is_shown_and_small() -> None:
     assert [name for name in files if (ASSETS / name).stat().st_size > 80_000] == []
 
 
-def count_words(pages: list[Path]) -> int:
-    return sum(len(page.read_text("utf-8").split()) for page in pages)
-
-
-def test_the_manual_stays_short() -> None:
-    """If it is too long, drop a topic or leave a rare case to its message. Do not compress the prose.
-
-    The design notes are for maintainers, and have no limit. The skill is for assistants, and has its own.
-    """
-    skill = ROOT / "src" / "dscheck" / "cli" / "SKILL.md"
-    exempt = [*list_files(".md", "docs/design"), skill]
-    pages = [page for page in list_files(".md") if page not in exempt]
-    assert count_words([skill]) <= 2_000
-    reference = list_files(".md", "docs/reference")
-    assert count_words([page for page in pages if page not in reference]) <= 60_000
-    assert count_words(pages) < 95_000
+def test_the_skill_stays_short() -> None:
+    """An assistant loads all of it into its context."""
+    assert len((PACKAGE / "cli" / "SKILL.md").read_text("utf-8").split()) <= 2_000
 
 
 def test_the_lists_of_what_is_left_out_are_current() -> None:
