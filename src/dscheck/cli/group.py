@@ -23,7 +23,6 @@ from dscheck.cli.memory import memory_guard
 from dscheck.cli.output.console import prepare_streams, show, silence, write_stream
 from dscheck.cli.usage import UsageCommand, format_usage_error, list_usual_options
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import reporting_import_warnings
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
 from dscheck.common.resources import exempt_from_collection, skip_final_collection
@@ -161,7 +160,6 @@ class LazyGroup(UsageCommand, click.Group):
         with (
             use_formatter(partial(self._format_option, ctx)),
             _report_errors(ctx),
-            reporting_import_warnings(partial(_show_warning, ctx)),
             memory_guard(),
             preserve_interrupts(),
             sigterm_as_interrupt(),
@@ -215,10 +213,6 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
     except BaseException:
         _report_bug(ctx)
         ctx.exit(EXIT_BUG)
-
-
-def _show_warning(ctx: click.Context, text: str) -> None:
-    show([Line("warning", f"warning: {_redact(ctx, text)}")], err=True)
 
 
 def _redact(ctx: click.Context, text: str) -> str:

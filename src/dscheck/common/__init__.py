@@ -23,7 +23,6 @@
     new_builtins.py      `frozendict` and `sentinel`, on every Python
     importing.py         imports a user's file
     packages.py          finds its package, and the file of a dotted name
-    fallbacks.py         the warning that it runs without that package
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
     checkpoints.py       the errors, the files and the lock of a checkpoint

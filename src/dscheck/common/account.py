@@ -6,28 +6,36 @@ input that has one. Such a doubt makes the verdict "undecided":
 >>> account = Account(exercised=(Exercise("operation", 100),))
 >>> print(account.verdict(complete=True))
 holds
->>> account += Account(left_out=(Omission("3 rows", 3, "unreadable", may_hide_violation=True),))
+>>> rows = Omission("3 rows", 3, "unreadable", may_hide_violation=True, name="unreadable-rows")
+>>> account += Account(left_out=(rows,))
 >>> print(account.verdict(complete=True), "-", account.obstacle)
 undecided - a violation may be hidden in 3 rows (unreadable)
+
+Each doubt has a name, by which the user can accept it:
+
+>>> print((account + Account(accepted=("unreadable-rows",))).verdict(complete=True))
+holds
 
 The checker of one key or one level may report that its part holds. But a whole result gets the verdict
 "holds" only from `Account.verdict`.
 
-Two options change what counts. `--allow-vacuous` accepts a check despite its doubts, and `--strict` turns
-warnings and further omissions into doubts.
+Whatever a check learns is a violation, a doubt or a row. A row states a scope that the user chose, or that
+every such check has. `--allow-vacuous` accepts all doubts, and `--strict` turns the rows about sampled or
+unused input into doubts.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping
+import re
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from itertools import groupby
 from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.common.notices import Kind, Notice, describe_notices
-from dscheck.common.option_names import format_option
+from dscheck.common.notices import Notice, describe_notices
+from dscheck.common.option_names import format_option, format_repeated_option
 from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact, Facts
 from dscheck.common.text import Line
@@ -38,6 +46,24 @@ def check_strictness(*, strict: bool, allow_vacuous: bool) -> None:
     if strict and allow_vacuous:
         flags = f"{format_option('strict', 'True')} and {format_option('allow_vacuous', 'True')}"
         raise DscheckError(f"{flags} are opposites; use only one of them")
+
+
+def name_doubt(kind: str, *subjects: object) -> str:
+    """Return the name of a doubt about a part of the user's input. It needs no quotes in a shell.
+
+    >>> name_doubt("never-enabled", "Client.retry"), name_doubt("unused-column", "user id, ($)")
+    ('never-enabled:Client.retry', 'unused-column:user_id')
+    """
+    words = (re.sub(r"[^\w./@-]+", "_", str(subject)) for subject in subjects)
+    return ":".join([kind, *(word.removesuffix("_") or word for word in words)])
+
+
+def parse_accepted(names: str | Iterable[str], source: str = "accept") -> tuple[str, ...]:
+    """Return the names of the accepted doubts. `source` is the argument or attribute that has them."""
+    listed = tuple(names) if isinstance(names, Iterable) and not isinstance(names, str) else (names,)
+    if not all(isinstance(name, str) and name for name in listed):
+        raise DscheckError(f'{source}={names!r}: write the names of doubts, as in ["never-enabled:reset"]')
+    return tuple(dict.fromkeys(listed))
 
 
 def _format_override(flag: str) -> str:
@@ -84,6 +110,8 @@ class Omission:
     ignored: bool = False
     """Whether it is left out on purpose: the user chose so, or it needs no check, like the records of
     faults in a Jepsen history. With `Account.strict`, every other omission is a doubt."""
+    name: str = field(default="", kw_only=True)
+    """The name that it has as a doubt. Only an omission that is `ignored` needs none."""
     unit: str = field(default="", compare=False, repr=False)
     """The singular noun, if `what` begins with a count of these, so that counts add up.  It is not stored."""
     qualifier: str = field(default="", compare=False, repr=False)
@@ -107,6 +135,7 @@ class Omission:
             "remedy": str(self.remedy),  # it may be of a subclass
             "may_hide_violation": self.may_hide_violation,
             "ignored": self.ignored,
+            "name": self.name,
         }
 
 
@@ -132,6 +161,9 @@ class Doubt:
 
     reason: str
     remedy: str = ""
+    name: str = field(default="", kw_only=True)
+    """What `--accept` takes: the kind of doubt, and its subject if there can be several; see `name_doubt`.
+    Users keep it in their files, so it has no count, line number or seed."""
     is_vacuity: bool = field(default=False, compare=False, repr=False)
     """Whether the doubt is that the run tested nothing. In a search of many runs, another run that does test
     something may remove such a doubt. The field is not stored."""
@@ -139,8 +171,8 @@ class Doubt:
     """The consistency level that was not tested, if the doubt is about no other. It is not stored."""
 
     @classmethod
-    def of_vacuity(cls, reason: str, remedy: str = "") -> Doubt:
-        return cls(f"nothing was tested: {reason}", remedy, is_vacuity=True)
+    def of_vacuity(cls, reason: str, remedy: str = "", *, name: str = "") -> Doubt:
+        return cls(f"nothing was tested: {reason}", remedy, name=name, is_vacuity=True)
 
     def __str__(self) -> str:
         return f"{self.reason}; {self.remedy}" if self.remedy else self.reason
@@ -157,13 +189,15 @@ class Account:
     assumptions: tuple[str, ...] = ()
     """Fairness, bounds, reused results: what "holds" is conditional on."""
     untested: tuple[Doubt, ...] = ()
-    """The reasons why the check could not have failed."""
+    """The doubts that are not omissions: why the check could not have failed, or may be incomplete."""
     warnings: tuple[str, ...] = ()
     """Signs that "holds" is weaker than it looks."""
+    accepted: tuple[str, ...] = ()
+    """The names of the doubts that the user accepts."""
     allow_vacuous: bool = False
-    """Whether the user accepts the run despite its `doubts`."""
+    """Whether the user accepts all `doubts`."""
     strict: bool = False
-    """Whether each warning, and each omission that is not `ignored`, is a doubt too."""
+    """Whether each omission that is not `ignored` is a doubt too."""
 
     def __add__(self, other: Account) -> Account:
         # A saved history may have `allow_vacuous` in its account. A strict check of it overrides that.
@@ -175,16 +209,17 @@ class Account:
             assumptions=tuple(dict.fromkeys(self.assumptions + other.assumptions)),
             untested=tuple(dict.fromkeys(self.untested + other.untested)),
             warnings=tuple(dict.fromkeys(self.warnings + other.warnings)),
+            accepted=tuple(dict.fromkeys(self.accepted + other.accepted)),
             allow_vacuous=(self.allow_vacuous or other.allow_vacuous) and not strict,
             strict=strict,
         )
 
     @property
     def doubts(self) -> tuple[Doubt, ...]:
-        """Omissions that may hide a violation, reasons why nothing was tested, and what `strict` adds."""
+        """Omissions that may hide a violation, the other doubts, and what `strict` adds; accepted or not."""
         hiding = (omission for omission in self.left_out if omission.may_hide_violation)
         return (
-            *(Doubt(f"a violation may be hidden in {omission}", omission.remedy) for omission in hiding),
+            *(Doubt(f"a violation may be hidden in {one}", one.remedy, name=one.name) for one in hiding),
             *self.untested,
             *self._find_strict_doubts(),
         )
@@ -194,25 +229,32 @@ class Account:
             return
         for omission in self.left_out:
             if not (omission.ignored or omission.may_hide_violation):
-                yield Doubt(f"a strict check leaves nothing out: {omission}", omission.remedy)
+                reason = f"a strict check leaves nothing out: {omission}"
+                yield Doubt(reason, omission.remedy, name=omission.name)
         for warning in self.warnings:
             yield Doubt(f"a strict check allows no warning: {warning}")
+
+    def accepts(self, name: str) -> bool:
+        """Return whether the user accepts the doubt of this name."""
+        return self.allow_vacuous or name in self.accepted
+
+    @property
+    def open_doubts(self) -> tuple[Doubt, ...]:
+        """The doubts that the user has not accepted."""
+        return tuple(doubt for doubt in self.doubts if not self.accepts(doubt.name))
 
     @property
     def obstacle(self) -> str:
         """The first reason why this account does not support "holds"; empty if it does."""
-        if self.doubts and not self.allow_vacuous:
-            return self.doubts[0].reason or "a stored doubt has no reason"
+        if doubts := self.open_doubts:
+            return doubts[0].reason or "a stored doubt has no reason"
         return "" if self.exercised else "nothing was checked"
 
     @property
     def advice(self) -> str:
         """How to accept the run despite its doubts."""
-        changes = [f"leave out {format_option('strict', 'True')}"] if self.strict else []
-        # Leaving out --strict is enough only if it caused all the doubts.
-        if not self.strict or replace(self, strict=False).doubts:
-            changes.append(f"use {format_option('allow_vacuous', 'True')}")
-        return f"to accept such a run anyway, {', and '.join(changes)}"
+        names = dict.fromkeys(doubt.name for doubt in self.open_doubts)
+        return f"to accept such a run anyway, use {format_repeated_option('accept', names)}"
 
     def verdict(self, *, complete: bool) -> Verdict:
         """Return the verdict of a check that found no violation.
@@ -234,8 +276,13 @@ class Account:
             "left out": map(str, self.left_out),
             "checked": map(str, self.exercised),
             "assumed": self.assumptions,
+            "unused": self._describe_unused_names(),
         }
         yield from ((title, text) for title, texts in parts.items() if (text := "; ".join(texts)))
+
+    def _describe_unused_names(self) -> list[str]:
+        names = {doubt.name for doubt in self.doubts}
+        return [f"the accepted doubt {name} did not arise" for name in self.accepted if name not in names]
 
     def _format_guesses(self) -> str:
         """Return `csv; process=client (override with --format, --columns)`."""
@@ -246,8 +293,10 @@ class Account:
 
     def list_notices(self) -> list[Notice]:
         """Return the doubts, and then the warnings that are not among them."""
-        kind: Kind = "accepted" if self.allow_vacuous else "doubt"
-        doubts = [Notice(kind, doubt.reason, doubt.remedy) for doubt in self.doubts]
+        doubts = [
+            Notice("accepted" if self.accepts(one.name) else "doubt", one.reason, one.remedy, name=one.name)
+            for one in self.doubts
+        ]
         if self.strict:  # each warning is a doubt
             return doubts
         reasons = {doubt.text for doubt in doubts}
@@ -256,7 +305,7 @@ class Account:
     def advise(self, verdict: Verdict | None) -> str:
         """Return `advice`, unless there is no doubt to accept, or no option would change the `verdict`."""
         is_final = verdict in (Verdict.VIOLATED, Verdict.INVALID)
-        return self.advice if self.doubts and not (self.allow_vacuous or is_final) else ""
+        return self.advice if self.open_doubts and not is_final else ""
 
     def doubt_rows(
         self, verdict: Verdict | None = None, *, without: Container[Doubt] = (), headline: str = ""
@@ -268,7 +317,7 @@ class Account:
         states, only the remedy is new.
         """
         doubts = [one for one in self.list_notices() if one.is_doubt]
-        new = [one for one in doubts if Doubt(one.text, one.remedy) not in without]
+        new = [one for one in doubts if Doubt(one.text, one.remedy, name=one.name) not in without]
         facts = describe_notices(new, headline=headline)
         yield from ((fact.label, fact.text) for fact in facts)
         if advice := self.advise(verdict):
@@ -297,7 +346,9 @@ class Account:
         for guess in data["guesses"]:
             del guess["is_renaming"], guess["status"]
         left_out = [omission.to_json() for omission in self.left_out]
-        untested = [{"reason": str(one.reason), "remedy": str(one.remedy)} for one in self.untested]
+        untested = [
+            {"reason": str(one.reason), "remedy": str(one.remedy), "name": one.name} for one in self.untested
+        ]
         return data | {"left_out": left_out, "untested": untested}
 
     @classmethod
@@ -311,6 +362,7 @@ class Account:
                 assumptions=tuple(data.get("assumptions", ())),
                 untested=tuple(Doubt(**one) for one in data.get("untested", ())),
                 warnings=tuple(data.get("warnings", ())),
+                accepted=tuple(data.get("accepted", ())),
                 allow_vacuous=data.get("allow_vacuous") is True,
                 strict=data.get("strict") is True,
             )

@@ -8,7 +8,8 @@ The file's folder stays on `sys.path`, so that the file can import its neighbour
 
 A file is first imported by itself, as a script is, so no `__init__.py` runs. If that fails at an import of
 the file's own package, relative or absolute, the file is imported again as a module of that package. If the
-file would catch that failure, the package is tried first; if that fails, the file gets a warning.
+file would catch that failure, the package is tried first; if that fails, the file is refused, since a verdict
+on its fallback would be about other code than the user expects.
 """
 
 from __future__ import annotations
@@ -25,7 +26,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import add_import_warning
 from dscheck.common.packages import (
     add_to_path,
     find_top_after,
@@ -52,6 +52,17 @@ _ON_DEMAND: Final = (
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
 _ON_DEMAND_FOR_HISTORIES: Final = "http pyexpat sqlite3 xml"
 """Those that only the readers of histories need. Beside a model, the user's own files keep these names."""
+
+
+class _FallbackError(DscheckError):
+    """A file would run with its fallback, because its own package fails to import."""
+
+    def __init__(self, file: Path, top: Path, error: BaseException) -> None:
+        cause = f"{_locate(error, _find_failed_file(error, top) or file)}: {_describe(error)}"
+        super().__init__(
+            f"{file} would use its fallback, since its package {top.name} fails: {cause}; "
+            "fix that, or remove the import of the package if the fallback is what you want to check"
+        )
 
 
 class _Imported(NamedTuple):
@@ -135,7 +146,7 @@ def import_file(path: Path, name: str) -> ModuleType:
     try:
         with _without_stdin():
             return _import_alone_or_in_package(path.resolve(), name)
-    except KeyboardInterrupt:
+    except KeyboardInterrupt, _FallbackError:
         raise
     except BaseException as error:  # SystemExit too: the file must not set dscheck's exit status
         # The `__init__.py` of its package may have failed before the file has run.
@@ -157,26 +168,28 @@ def _import_alone_or_in_package(file: Path, name: str) -> ModuleType:
         top = former.top
         _ImportedFiles.forget(file)
         _forget_modules(top, kept=())
-    tree, module, warning = parse_file(file), None, ""
+    tree = parse_file(file)
     if top is None and (guarded := find_top_for_guarded(tree, file)):
         loaded, search_path = set(sys.modules), list(sys.path)
         try:
             module = _import_in_package(file, guarded)
-        except (Exception, SystemExit) as error:  # the file may be meant to work without its package
-            warning = _describe_fallback(file, guarded, error)
+        except (Exception, SystemExit) as error:
             sys.path[:] = search_path
             _forget_modules(guarded, kept=loaded)
-    module = module or _import_with_needed_top(file, name, tree, top)
-    if warning := warning or _find_caught_failure(module, file, tree):
-        add_import_warning(module, warning)
+            if _find_failed_file(error, guarded) == file:
+                raise
+            raise _FallbackError(file, guarded, error) from error
+    else:
+        module = _import_with_needed_top(file, name, tree, top)
+    _refuse_caught_failure(module, file, tree)
     return module
 
 
-def _find_caught_failure(module: ModuleType, file: Path, tree: ast.Module) -> str:
-    """Repeat the file's guarded imports, and return a warning if a module of its package raises an error.
+def _refuse_caught_failure(module: ModuleType, file: Path, tree: ast.Module) -> None:
+    """Repeat the file's guarded imports, and raise _FallbackError if a module of its package fails.
 
-    An import that has succeeded runs no code again. A module that is merely absent gives no warning, since
-    that is what a fallback is for.
+    An import that has succeeded runs no code again. A module may be absent, since that is what a fallback is
+    for.
     """
     for top, imports in list_guarded_imports(tree, file):
         namespace = {name: getattr(module, name, None) for name in ("__name__", "__package__", "__spec__")}
@@ -184,8 +197,9 @@ def _find_caught_failure(module: ModuleType, file: Path, tree: ast.Module) -> st
             exec(compile(imports, "<guarded imports>", "exec", dont_inherit=True), namespace)
         except (Exception, SystemExit) as error:
             if _find_failed_file(error, top):
-                return _describe_fallback(file, top, error)
-    return ""
+                if file in _imported:  # or the next import would return it
+                    _ImportedFiles.forget(file)
+                raise _FallbackError(file, top, error) from error
 
 
 def _find_failed_file(error: BaseException, top: Path) -> Path | None:
@@ -194,14 +208,6 @@ def _find_failed_file(error: BaseException, top: Path) -> Path | None:
     names += [frame.filename for frame in frames_of(error)]
     files = (Path(name).resolve() for name in names if name.endswith(".py"))
     return next((file for file in files if top in file.parents), None)
-
-
-def _describe_fallback(file: Path, top: Path, error: BaseException) -> str:
-    cause = f"{_locate(error, _find_failed_file(error, top) or file)}: {_describe(error)}"
-    return (
-        f"{file} uses its fallback, since its package {top.name} fails: {cause}; "
-        "fix that, or remove the import of the package if the fallback is what you want to check"
-    )
 
 
 def _import_with_needed_top(file: Path, name: str, tree: ast.Module, top: Path | None) -> ModuleType:

@@ -15,7 +15,7 @@ undecided in their first line, and in their own tables of properties, levels or 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import Any, Final, Literal, get_args
 
 from dscheck.common.report.tree import Fact
@@ -30,11 +30,13 @@ class Notice:
     """One reason not to take a verdict at face value."""
 
     kind: Kind
-    """A doubt that `allow_vacuous` has accepted is of the kind "accepted"."""
+    """A doubt that the user has accepted is of the kind "accepted"."""
     text: str
     remedy: str = ""
     part: str = ""
     """The name of the property, level, run or the like that is undecided; empty for the whole result."""
+    name: str = ""
+    """The name of a doubt, which `--accept` takes."""
 
     @classmethod
     def of_undecided(cls, part: str, reason: str) -> Notice:
@@ -52,12 +54,12 @@ class Notice:
 
     def to_json(self) -> dict[str, str]:
         # The strings may be of subclasses.
-        return {"kind": self.kind, "text": str(self.text), "remedy": str(self.remedy), "part": str(self.part)}
+        return {field.name: str(getattr(self, field.name)) for field in fields(self)}
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Notice:
         """Rebuild a notice from data that has `NOTICE_SHAPE`."""
-        return cls(data["kind"], data["text"], data["remedy"], data["part"])
+        return cls(data["kind"], data["text"], data["remedy"], data["part"], data.get("name", ""))
 
 
 def describe_notices(notices: Sequence[Notice], *, headline: str = "", advice: str = "") -> list[Fact]:

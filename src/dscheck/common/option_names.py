@@ -12,14 +12,14 @@ A message names an option with `format_option`, and the command line selects the
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final
 
 OptionFormatter = Callable[[str, str], str]
 
-_LIST_OPTIONS: Final = {"consistency"}
+_LIST_OPTIONS: Final = {"accept", "consistency"}
 """The options whose value is a list in Python."""
 _RESERVED: Final = {
     "explore": "mutant property deadlock no-deadlock audit coverage engine layers no-layers depth states "
@@ -79,3 +79,10 @@ def use_formatter(formatter: OptionFormatter) -> Iterator[None]:
 
 def format_option(name: str, value: str = "") -> str:
     return _formatter.get()(name, value)
+
+
+def format_repeated_option(name: str, values: Iterable[str]) -> str:
+    """Format an option with several values: `accept=["a", "b"]`, or `--accept a --accept b`."""
+    if current_formatter() is format_keyword:
+        return format_keyword(name, '", "'.join(values))
+    return " ".join(format_option(name, value) for value in values)

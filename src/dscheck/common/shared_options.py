@@ -11,16 +11,17 @@ from dscheck.common.options import Option
 
 # What is checked
 
-ALLOW_VACUOUS: Final = Option(
+ACCEPT: Final = Option(
     "Checks",
-    "flag",
-    "Report 'holds' instead of 'undecided' when the run tested nothing, or when ignored input could hide a "
-    "violation.",
+    "text",
+    "Pass despite the doubt of this name, which the report gives; repeatable.",
+    is_repeatable=True,
 )
+ALLOW_VACUOUS: Final = Option("Checks", "flag", "Accept all doubts, even that the run tested nothing.")
 STRICT: Final = Option(
     "Checks",
     "flag",
-    "Report 'undecided' instead of 'holds' after any warning, or if any input was neither used nor "
+    "Report 'undecided' instead of 'holds' if any input was only sampled, or was neither used nor "
     "explicitly ignored.",
 )
 CONSISTENCY: Final = Option(

@@ -21,6 +21,7 @@ from dataclasses import dataclass, replace
 from types import FunctionType
 from typing import Any, Final
 
+from dscheck.common.account import name_doubt
 from dscheck.common.errors import ModelError
 
 _ATTRIBUTE: Final = "_dscheck_simplification"
@@ -34,7 +35,8 @@ class Simplification:
     assumption: str
     """What a pass relies on; empty if no run can depend on the difference."""
     remedy: str
-    is_warning: bool
+    doubt_name: str
+    """The name of the doubt that it causes; empty if it is only an assumption."""
     condition: Callable[..., Any]
 
     def describe(self, subject: str) -> str:
@@ -43,7 +45,7 @@ class Simplification:
 
 
 def simplification[F: Callable[..., Any]](
-    assumption: str = "", *, remedy: str = "", is_warning: bool = False
+    assumption: str = "", *, remedy: str = "", is_doubt: bool = False
 ) -> Callable[[F], F]:
     """Mark a method of a node that declares where the node is simpler than the system that it stands for.
 
@@ -61,7 +63,8 @@ def simplification[F: Callable[..., Any]](
         assumption: What a pass relies on. `{self}` stands for the node's name. Without an assumption, the
             method is never called, and only documents the difference.
         remedy: How a model can cover the difference.
-        is_warning: Whether to give a warning instead, which `--strict` does not accept.
+        is_doubt: Whether the result is undecided instead. The doubt is named after the method, as in
+            `simplified:survives_crashes`.
     """
     if not isinstance(assumption, str):
         raise ModelError('@simplification needs the assumption, as in @simplification("no key is evicted")')
@@ -70,7 +73,8 @@ def simplification[F: Callable[..., Any]](
         if not isinstance(method, FunctionType):
             raise ModelError("@simplification(...): write it right above `def name(self, usage)`")
         left_out = " ".join((method.__doc__ or "").split())
-        vars(method)[_ATTRIBUTE] = (left_out, assumption, remedy, is_warning)
+        doubt_name = name_doubt("simplified", method.__name__.strip("_")) if is_doubt else ""
+        vars(method)[_ATTRIBUTE] = (left_out, assumption, remedy, doubt_name)
         return method
 
     return declare
@@ -88,15 +92,15 @@ def list_simplifications(cls: type) -> list[Simplification]:
             if not isinstance(member, FunctionType):
                 found.pop(name, None)
             elif is_simplification(member):
-                left_out, assumption, remedy, is_warning = vars(member)[_ATTRIBUTE]
-                found[name] = Simplification(left_out, assumption, remedy, is_warning, member)
+                left_out, assumption, remedy, doubt_name = vars(member)[_ATTRIBUTE]
+                found[name] = Simplification(left_out, assumption, remedy, doubt_name, member)
             elif name in found:
                 found[name] = replace(found[name], condition=member)
     return list(found.values())
 
 
-def list_relevant(store: Any) -> list[tuple[str, bool]]:
-    """Return the text and `is_warning` of each simplification of a database whose condition holds now."""
+def list_relevant(store: Any) -> list[tuple[str, str]]:
+    """Return the text and `doubt_name` of each simplification of a database whose condition holds now."""
     declared = list_simplifications(type(store))
     relevant = (one for one in declared if one.assumption and one.condition(store))
-    return [(one.describe(store.name), one.is_warning) for one in relevant]
+    return [(one.describe(store.name), one.doubt_name) for one in relevant]

@@ -71,15 +71,12 @@ class Format:
     def header(
         self,
         verdict: Verdict | None = None,
-        warnings: Iterable[str] | None = None,
         notices: Iterable[Notice] | None = None,
     ) -> dict[str, Any]:
         """Return the fields with which the JSON output of every command starts."""
         header: dict[str, Any] = {"schema": self.schema, "dscheck": version()}
         if verdict is not None:
             header.update(verdict=verdict.value, exit_code=verdict.exit_code)
-        if warnings is not None:
-            header["warnings"] = list(warnings)
         if notices is not None:
             header["notices"] = [notice.to_json() for notice in notices]
         return header

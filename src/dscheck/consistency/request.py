@@ -9,7 +9,6 @@ from typing import Annotated, Any
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option
 from dscheck.common.packages import expand_dotted_name
@@ -83,5 +82,4 @@ class Request:
 
     @property
     def account(self) -> Account:
-        warnings = list_import_warnings(self.model)
-        return Account(warnings=warnings, allow_vacuous=self.allow_vacuous, strict=self.strict)
+        return Account(allow_vacuous=self.allow_vacuous, strict=self.strict)

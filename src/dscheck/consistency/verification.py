@@ -473,7 +473,7 @@ class Verification(Outcome):
         """Return the result as plain data for `json.dump`; see docs/reference/json.md#verify."""
         return {
             # Keys such as "asked" and "judgements" are those of the released format.
-            **VERIFICATION.header(self.verdict, self.warnings, self.list_notices()),
+            **VERIFICATION.header(self.verdict, self.list_notices()),
             "history": {
                 "name": self.history.name,
                 "format": self.history.format,

@@ -23,7 +23,6 @@ from typing import Any, Final
 from dscheck._compat import aliases
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.files import create_folder
 from dscheck.common.platforms import require_posix
 from dscheck.common.redaction import redact
@@ -372,7 +371,7 @@ class Run:
                 account += Account(warnings=tuple(counts.list_warnings()))
             account = redact_account(account, self._redact) + Account(
                 assumptions=load.assumptions,
-                warnings=(*warnings, *list_import_warnings(self.database, self.workload)),
+                warnings=tuple(warnings),
                 allow_vacuous=self.allow_vacuous and not inconclusive,
             )
             store_account(account, history, failures, findings, counts.to_hints())

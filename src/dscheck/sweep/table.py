@@ -176,7 +176,7 @@ class SweepTable:
         searches = [
             {"arguments": cell.arguments, "result": result, "reused": reused} for cell, result, reused in done
         ]
-        header = SWEEP.header(self.verdict, self.warnings, self.list_notices())
+        header = SWEEP.header(self.verdict, self.list_notices())
         return {**header, "searches": searches, "account": self.account.to_json()}
 
 

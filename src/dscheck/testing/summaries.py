@@ -36,12 +36,9 @@ def collect_summaries() -> Iterator[list[str]]:
 
 
 def require_nonvacuous(name: str, account: Account) -> None:
-    """Raise DscheckError, listing what was checked and skipped, unless the test could have failed."""
+    """Raise DscheckError, listing what was checked and skipped, if the test has an open doubt."""
     __tracebackhide__ = True
     if account.verdict(complete=True) is not Verdict.HOLDS:
         details = [f"  {title:<9} {text}" for title, text in account.rows()]
-        details += [f"  warning   {notice}" for notice in account.list_notices() if notice.kind == "warning"]
-        prefix = f"{name}:" if account.strict else f"{name}: nothing was tested:"
-        reasons = [f"{prefix} {doubt}" for doubt in account.doubts]
-        advice = "leave out strict=True" if account.strict else "pass allow_vacuous=True"
-        raise DscheckError("\n".join([*reasons, *details, f"  to accept such a test anyway, {advice}"]))
+        reasons = [f"{name} is undecided: {doubt}" for doubt in account.open_doubts]
+        raise DscheckError("\n".join([*reasons, *details, f"  {account.advice}"]))

@@ -133,7 +133,7 @@ class Validation(Outcome):
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/json.md#follow describes it."""
         data = {
-            **VALIDATION.header(self.verdict, self.account.warnings, self.list_notices()),
+            **VALIDATION.header(self.verdict, self.list_notices()),
             "sentence": self.headline,
             "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
             "logs": list(self.logs),

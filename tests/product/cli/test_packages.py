@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from dscheck.cli.loading import load
-from dscheck.common.fallbacks import list_import_warnings
+from dscheck.common.errors import DscheckError
 from dscheck.common.jobs import Sources, temporary_imports
 from dscheck.common.mappings import load_mapping
 from dscheck.recording import load_workload_class, resolve_system
@@ -267,102 +267,48 @@ def test_a_fallback_is_not_taken_if_the_package_has_the_module(write, statement,
     assert_violated("explore", "./shop/model.py")
 
 
-@pytest.mark.slow
-def test_a_fallback_is_taken_if_the_package_fails(write):
-    imports = f"try: {RELATIVE}\nexcept ImportError: from limits import STOCK"
-    write({**PACKAGE, "shop/__init__.py": "raise RuntimeError", "shop/model.py": model(imports)})
-    assert_violated("explore", "./shop/model.py")
-
-
 GUARDED = f"try: {RELATIVE}\nexcept ImportError: STOCK = 0"
 BROKEN = {**PACKAGE, "shop/__init__.py": "import absent_library"}
-WARNING = r"py uses its fallback, since its package shop fails: .*\.py, line 1: .*'absent_library'; fix that"
-
-
-def assert_warns(*arguments: object) -> None:
-    """The warning is on standard error and in the account, and it makes only a strict check undecided."""
-    result = dscheck(*arguments, "--json", "result.json")
-    assert result.exit_code == 0, result.output
-    assert re.search(WARNING, " ".join(result.stderr.split()))
-    warnings = json.loads(Path("result.json").read_text("utf-8"))["account"]["warnings"]
-    assert len([text for text in warnings if re.search(WARNING, text)]) == 1
-    strict = dscheck(*arguments, "--strict")
-    assert (strict.exit_code, "uses its fallback" in " ".join(strict.stdout.split())) == (3, True)
+REFUSAL = r"py would use its fallback, since its package shop fails: .*\.py, line 1: .*'absent_library'"
 
 
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("broken", ["shop/__init__.py", "shop/limits.py"])
 @pytest.mark.parametrize(("statement", "is_importable"), [(RELATIVE, False), (ABSOLUTE, True)])
-def test_a_failed_package_gives_a_warning(write, tmp_path, monkeypatch, broken, statement, is_importable):
+def test_a_fallback_for_a_failed_package_is_refused(
+    write, tmp_path, monkeypatch, broken, statement, is_importable
+):
     text = model(GUARDED.replace(RELATIVE, statement))
     write({**PACKAGE, broken: "import absent_library", "shop/model.py": text})
     if is_importable:
         monkeypatch.syspath_prepend(tmp_path)
-    (warning,) = list_import_warnings(load("./shop/model.py"))
-    assert re.search(WARNING, warning)
-    assert f"{broken}, line 1" in warning
+    for _ in range(2):  # the first import must leave no module for the second
+        with pytest.raises(DscheckError, match=REFUSAL) as raised:
+            load("./shop/model.py")
+        assert f"{broken}, line 1" in str(raised.value)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("statement", [RELATIVE, "from .absent import STOCK", "import absent_library"])
-def test_a_package_that_does_not_fail_gives_no_warning(write, statement):
+@pytest.mark.parametrize("statement", ["from .absent import STOCK", "import absent_library"])
+def test_a_fallback_for_an_absent_module_is_taken(write, statement):
     write({**PACKAGE, "shop/model.py": model(GUARDED.replace(RELATIVE, statement))})
-    assert list_import_warnings(load("./shop/model.py")) == ()
+    assert dscheck("explore", "./shop/model.py").exit_code == 0
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+def test_an_error_of_the_file_itself_is_not_blamed_on_its_package(write):
+    write({**PACKAGE, "shop/model.py": f"{GUARDED}\n1 / 0"})
+    with pytest.raises(DscheckError, match=r"^\S*model.py, line 3: cannot be imported: ZeroDivisionError"):
+        load("./shop/model.py")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    "command",
-    [
-        "explore --no-deadlock",
-        pytest.param("prove", marks=pytest.mark.slow),
-        pytest.param("follow log.jsonl", marks=pytest.mark.slow),
-    ],
+    "command", ["explore {}", "verify run.jsonl --mapping {}", "verify run.jsonl --model {}", "record {}"]
 )
-def test_a_check_of_a_model_warns_of_the_fallback(write, command):
-    write({**BROKEN, "shop/model.py": model(GUARDED), "log.jsonl": '{"action": "sell", "sold": 1}\n'})
-    name, *options = command.split()
-    assert_warns(name, "./shop/model.py", *options)
-
-
-def test_a_command_without_an_account_warns_of_the_fallback(write):
-    write({**BROKEN, "shop/model.py": model(GUARDED)})
-    assert re.search(WARNING, " ".join(dscheck("models", "./shop/model.py").stderr.split()))
-
-
-READ = """
-def read(record):
-    times = {name: record[name] for name in ("process", "invoked", "returned")}
-    return Op(record["function"], record.get("argument"), record.get("result"), **times)
-"""
-HISTORY_PARTS = f"""
-from dscheck import Op
-from dscheck.specifications import Register
-{GUARDED}
-
-class Stock(Register): ...
-
-{READ}
-"""
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("options", ["--mapping {}", "--model {}", "--model {} --disk ."])
-def test_a_check_of_a_history_warns_of_the_fallback(write, options):
-    calls = [{"function": "write", "argument": 1}, {"function": "read", "result": 1}] * 2
-    rows = [{"process": i % 2, "invoked": i, "returned": i + 0.5, **call} for i, call in enumerate(calls)]
-    write({**BROKEN, "shop/parts.py": HISTORY_PARTS, "run.jsonl": "\n".join(map(json.dumps, rows))})
-    write({"plain.py": f"from dscheck import Op{READ}"})
-    assert dscheck("convert", "run.jsonl", "native.jsonl", "--mapping", "./plain.py").exit_code == 0
-    file = "run.jsonl" if "mapping" in options else "native.jsonl"
-    assert_warns("verify", file, *options.format("./shop/parts.py").split())
-
-
-@pytest.mark.slow
-def test_a_recording_warns_of_the_fallback(write):
-    text = f"from dscheck.recording import resolve_system\n{GUARDED}\n"
-    write({**BROKEN, "shop/till.py": text + "class Till(resolve_system('sqlite')[0]): ..."})
-    dscheck("record", "./shop/till.py", "--for", 0.1, "--clients", 2, "--into", "run")
-    (saved,) = Path("run").rglob("run.json")
-    assert re.search(WARNING, " ".join(json.loads(saved.read_text("utf-8"))["account"]["warnings"]))
+def test_each_kind_of_file_is_refused_with_its_fallback(write, command):
+    call = {"process": 0, "type": "invoke", "f": "read", "value": None}
+    write({**BROKEN, "shop/mine.py": GUARDED, "run.jsonl": json.dumps(call)})
+    result = dscheck(*command.format("./shop/mine.py").split())
+    assert result.exit_code == 4, result.output
+    assert re.search(REFUSAL, " ".join(result.stderr.split()))

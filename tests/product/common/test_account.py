@@ -14,8 +14,10 @@ from support.source_tree import list_modules, parse_file
 
 CHECKED = Account(exercised=(Exercise("operation", 3, {"ok": 2, "failed": 1}),))
 HARMLESS = Account(left_out=(Omission("column node", 1, "not used"),))
-HIDING = Account(left_out=(Omission("2 rows", 2, "no key", "add one", may_hide_violation=True),))
-UNTESTED = Account(untested=(Doubt("no read succeeded", "record again"),))
+HIDING = Account(
+    left_out=(Omission("2 rows", 2, "no key", "add one", may_hide_violation=True, name="no-key"),)
+)
+UNTESTED = Account(untested=(Doubt("no read succeeded", "record again", name="no-read"),))
 ACCEPTED = Account(allow_vacuous=True)
 
 
@@ -27,6 +29,8 @@ ACCEPTED = Account(allow_vacuous=True)
         (CHECKED + HIDING, False),
         (CHECKED + UNTESTED, False),
         (CHECKED + HIDING + UNTESTED + ACCEPTED, True),
+        (CHECKED + HIDING + UNTESTED + Account(accepted=("no-key",)), False),
+        (CHECKED + HIDING + UNTESTED + Account(accepted=("no-key", "no-read")), True),
         (Account(), False),
         (ACCEPTED, False),
     ],
@@ -45,7 +49,7 @@ def test_lines_list_each_part():
         "  checked   3 operations: 2 ok, 1 failed",
         "  assumed   no crashes",
         "  doubt     a violation may be hidden in 2 rows (no key); add one",
-        "            to accept such a run anyway, use allow_vacuous=True",
+        '            to accept such a run anyway, use accept=["no-key"]',
     ]
 
 
@@ -127,18 +131,22 @@ def test_strict_accepts_no_warning_and_only_ignored_omissions(account, holds):
 
 
 def test_strict_names_each_cause_and_the_way_out():
-    unused = Account(left_out=(Omission("column node", 1, "not used", "use --ignore node"),))
-    assert [text for _, text in (CHECKED + STRICT + unused + WARNED).doubt_rows()] == [
+    unused = Account(left_out=(Omission("column node", 1, "not used", "use --ignore node", name="node"),))
+    assert [text for _, text in (CHECKED + STRICT + unused).doubt_rows()] == [
         "a strict check leaves nothing out: column node (not used); use --ignore node",
-        "a strict check allows no warning: never enabled: tick",
-        "to accept such a run anyway, leave out strict=True",
+        'to accept such a run anyway, use accept=["node"]',
     ]
-    assert (CHECKED + STRICT + HIDING).advice.endswith("and use allow_vacuous=True")
+    assert (CHECKED + STRICT + unused + HIDING).advice.endswith('accept=["no-key", "node"]')
+
+
+def test_an_accepted_name_without_a_doubt_is_listed():
+    account = CHECKED + HIDING + Account(accepted=("no-key", "no-keys"))
+    assert dict(account.rows())["unused"] == "the accepted doubt no-keys did not arise"
 
 
 def test_a_doubt_of_vacuity_is_stored_like_any_other() -> None:
-    account = Account(untested=(Doubt.of_vacuity("no read succeeded", "record again"),))
+    account = Account(untested=(Doubt.of_vacuity("no read succeeded", "record again", name="no-read"),))
     assert account.doubts[0].is_vacuity
-    stored = {"reason": "nothing was tested: no read succeeded", "remedy": "record again"}
+    stored = {"reason": "nothing was tested: no read succeeded", "remedy": "record again", "name": "no-read"}
     assert account.to_json()["untested"] == [stored]
     assert Account.from_json(account.to_json()) == account

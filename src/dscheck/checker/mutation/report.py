@@ -226,7 +226,7 @@ class MutationReport(Outcome):
     def to_json(self) -> dict[str, Any]:
         """Return the report as JSON-compatible data, as described in docs/reference/json.md#mutate."""
         data = {
-            **MUTATION.header(self.verdict, self.account.warnings, self.list_notices()),
+            **MUTATION.header(self.verdict, self.list_notices()),
             "model": {**asdict(self.original.origin), "params": dict(self.original.params)},
             "sentence": self.sentence(),
             "account": self.account.to_json(),

@@ -65,8 +65,8 @@ def describe_simplifications(model: Model) -> RelevantSimplifications:
         subjects[simplification].append(node.name)
     texts = {one: one.describe(join_with_and(names)) for one, names in subjects.items()}
     return RelevantSimplifications(
-        assumptions=tuple(text for one, text in texts.items() if not one.is_warning),
-        warnings=tuple(text for one, text in texts.items() if one.is_warning),
+        assumptions=tuple(text for one, text in texts.items() if not one.doubt_name),
+        warnings=tuple(text for one, text in texts.items() if one.doubt_name),
     )
 
 

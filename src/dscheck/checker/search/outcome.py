@@ -201,7 +201,7 @@ class ModelOutcome(Outcome):
         if omission := getattr(self.request, "omission", None):  # the request of a proof has none
             request["omission"] = {**omission.to_json(), "unit": omission.unit}
         return {
-            **format.header(self.verdict, self.warnings, self.list_notices()),
+            **format.header(self.verdict, self.list_notices()),
             "exit_code": self.exit_code,
             "model": {**asdict(self.origin), "params": dict(self.params)},
             "request": request,

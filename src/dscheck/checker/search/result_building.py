@@ -43,7 +43,6 @@ from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
 from dscheck.common.account import Doubt
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget
 from dscheck.common.phases import Phase
@@ -212,7 +211,7 @@ class FinishedSearch:
         return Finding("sometimes", name, location=locate(goal.function))
 
     def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
-        always = (*list_import_warnings(self.system.model), *warn_of_order(self.system.set_order_dependences))
+        always = tuple(warn_of_order(self.system.set_order_dependences))
         if finding:
             return (*always, *find_unstarted(self.system.model))
         return (*always, *self.auditor.identity_warnings, *self._find_mistakes(report))

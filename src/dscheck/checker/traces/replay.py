@@ -32,7 +32,6 @@ from dscheck.checker.traces.terminal import format_counterexample, list_facts
 from dscheck.checker.traces.trace import Step, Trace, TraceMessage
 from dscheck.common.account import Account
 from dscheck.common.errors import HiddenState
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
@@ -67,8 +66,6 @@ class Replay(Outcome):
     """Whether the report folds the repeated rounds of a long trace."""
     had_finding: bool = True
     """False for a run that `dscheck step` has saved without a violation."""
-    import_warnings: tuple[str, ...] = ()
-    """The warnings of the model's files that run with a fallback."""
 
     @property
     def verdict(self) -> Verdict:
@@ -80,7 +77,7 @@ class Replay(Outcome):
     @property
     def account(self) -> Account:
         """The account of a replay has only warnings."""
-        return Account(warnings=tuple(filter(None, (self.revision_note, *self.import_warnings))))
+        return Account(warnings=tuple(filter(None, (self.revision_note,))))
 
     def sentence(self) -> str:
         if self.obstacle is not None:
@@ -221,7 +218,6 @@ def replay_once(
         obstacle,
         note,
         had_finding=saved_finding is not None,
-        import_warnings=list_import_warnings(system.model),
     )
 
 

@@ -10,7 +10,6 @@ may matter.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,7 +17,6 @@ import numpy as np
 
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.mappings import (
     MappingOptions,
     MappingSource,
@@ -90,7 +88,6 @@ def _read_logs(
     passed_over = count_omission(run.passed_over, "record", "passed over by the mapping", ignored=True)
     left_out = [*account.left_out, passed_over, run.unread.omission]
     history = with_account(history, guesses=account.guesses, left_out=left_out)
-    history = replace(history, account=history.account + Account(warnings=list_import_warnings(function)))
     # A JSON file may give the initial value in a field beside its records.
     history = with_initial_fields(history, [log.other_fields for log in logs], options.ignore)
     history = _with_questions(history, options.unanswered)

@@ -21,7 +21,6 @@ from threading import Event
 from typing import Any
 
 from dscheck.common.account import Account, Doubt, Exercise, check_strictness
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.stored import MATRIX
 from dscheck.common.verdict import Verdict
 from dscheck.recording.matrix import report
@@ -83,7 +82,7 @@ def compute_rows(
         program: The private server's executable, or its folder.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
-    shared = Account(warnings=list_import_warnings(database), allow_vacuous=allow_vacuous, strict=strict)
+    shared = Account(allow_vacuous=allow_vacuous, strict=strict)
     # A user's server may be behind a connection pool, and a wait for a connection would look like a lock.
     concurrency = 1 if url else len(SCHEDULES)
     with (

@@ -221,7 +221,7 @@ class CrashTest(Outcome):
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data for `json.dump`; see docs/reference/json.md#crash."""
         return {
-            **CRASH.header(self.verdict, self.account.warnings, self.list_notices()),
+            **CRASH.header(self.verdict, self.list_notices()),
             "sentence": self.sentence(),
             "command": list(self.command),
             "check": self._check,

@@ -306,7 +306,7 @@ class Simulation(Outcome):
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data for `json.dump`; see docs/reference/json.md#simulate."""
         return {
-            **SIMULATION.header(self.verdict, self.account.warnings, self.list_notices()),
+            **SIMULATION.header(self.verdict, self.list_notices()),
             "sentence": self.sentence(),
             "workload": self._setup.workload.name,
             "command": list(self._setup.program.command),

@@ -18,7 +18,6 @@ from typing import Final, Literal
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_few_writes
@@ -178,7 +177,6 @@ class Tally:
             assumptions=(*_list_assumptions(runner, self.caveats), *self._assumptions),
             untested=tuple(self._list_doubts(runner)),
             warnings=(
-                *list_import_warnings(*runner.setup.list_classes()),
                 *self._list_warnings(runner),
                 *_describe_caveats(self.caveats, runner),
             ),

@@ -210,10 +210,6 @@ class Setup:
         """The start of the name of a run's folder."""
         return self.workload.name
 
-    def list_classes(self) -> list[type]:
-        """Return the classes that may come from a user's file."""
-        return [self.workload.workload_class]
-
     def list_restartable_roles(self) -> Collection[str]:
         """Return the roles whose first start a fault may interrupt."""
         return ()

@@ -138,9 +138,6 @@ class ServerSetup(Setup):
             model=model,
         )
 
-    def list_classes(self) -> list[type]:
-        return [*super().list_classes(), self.system.system_class]
-
     @classmethod
     def from_json(cls, stored: Mapping[str, Any], settings: Settings) -> ServerSetup:
         """Raises OptionError for a value that is out of range."""

@@ -15,7 +15,6 @@ from typing import Final
 
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.testing.model_based.cover import COVER_KINDS, Cover
@@ -64,7 +63,6 @@ def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
     return Account(
         left_out=(*omissions, *_find_unused_parts(walker)),
         assumptions=() if depth is None else (f"runs of at most {plural(depth, 'step')}",),
-        warnings=list_import_warnings(walker.model),
     )
 
 

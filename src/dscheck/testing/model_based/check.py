@@ -16,7 +16,6 @@ from dataclasses import replace
 from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.account import Account
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
@@ -118,7 +117,7 @@ def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
         former_names=find_former_names(type(model)),
         trace=comparison.walker.build_trace(mismatch.walk),
         reasons=tuple(mismatch.details),
-        account=Account(warnings=list_import_warnings(model)),
+        account=Account(),
     )
 
 

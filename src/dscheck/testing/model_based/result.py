@@ -61,7 +61,7 @@ class Conformance(Outcome):
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/json.md#conform describes it."""
         data = {
-            **CONFORMANCE.header(self.verdict, self.account.warnings, self.list_notices()),
+            **CONFORMANCE.header(self.verdict, self.list_notices()),
             "sentence": self.headline,
             "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
             "reasons": list(self.reasons),

@@ -24,7 +24,6 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
@@ -95,10 +94,7 @@ def build_account(attempt: Attempt) -> Account:
         exercised=tuple(checked) if attempt.furthest else (),
         assumptions=tuple(_list_assumptions(attempt, goal)),
         untested=tuple(_list_doubts(attempt, goal)),
-        warnings=(
-            *list_import_warnings(attempt.model, request.mapping),
-            *(_list_warnings(attempt, goal) if goal else ()),
-        ),
+        warnings=(*(_list_warnings(attempt, goal) if goal else ()),),
         allow_vacuous=request.allow_vacuous,
         strict=request.strict,
     )

@@ -49,7 +49,6 @@ from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import ModelError
-from dscheck.common.fallbacks import list_import_warnings
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
@@ -417,7 +416,7 @@ class _Prover:
             of_order.append("the audit stopped early, before it had tested the order of sets")
         return Proof(
             verdict=verdict,
-            mistakes=(*list_import_warnings(self._model), *of_order, *dict.fromkeys(mistakes)),
+            mistakes=(*of_order, *dict.fromkeys(mistakes)),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,

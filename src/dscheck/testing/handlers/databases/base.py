@@ -153,9 +153,7 @@ class Store(ABC):
     def pass_time(self, seconds: float) -> None:  # noqa: B027 - optional
         """Let data expire as if this time had passed."""
 
-    @simplification(
-        "the database's clock did not follow the sleeps, so no lease could expire", is_warning=True
-    )
+    @simplification("the database's clock did not follow the sleeps, so no lease could expire", is_doubt=True)
     def _has_stopped_clock(self) -> bool:
         """The database's clock advances while handlers sleep."""
         is_read_by_routine = {Trait.CLOCK_IN_ROUTINE, Trait.SKIPPED_TIME} <= self.traits.keys()
@@ -211,7 +209,7 @@ class SqlServerStore(RelayedStore):
         """A wait also times out within a routine that commits, or sets its own timeout."""
         return Trait.UNSEEN_TIMEOUT in self.traits
 
-    @simplification("the server would have closed a connection that was idle during a sleep", is_warning=True)
+    @simplification("the server would have closed a connection that was idle during a sleep", is_doubt=True)
     def _keeps_idle_connections(self) -> bool:
         """The server can close an idle connection that has no transaction."""
         return Trait.IDLE_CONNECTION in self.traits

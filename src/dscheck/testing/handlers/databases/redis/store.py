@@ -81,7 +81,7 @@ class RedisStore(RelayedStore):
     @simplification(
         "a request read a clock of Redis that did not follow the sleeps",
         remedy="use EVAL in place of FCALL, and ask for idle times with a command of their own",
-        is_warning=True,
+        is_doubt=True,
     )
     def _shows_real_time(self) -> bool:
         """Sleeps also advance the clock for functions and `XINFO STREAM FULL`, and the idle times of keys and
