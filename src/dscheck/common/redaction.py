@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -59,6 +59,14 @@ _VARIABLES: Final = (
 """The environment variables that hold passwords."""
 _SHORTEST: Final = 3
 """A shorter password, or word of one, is masked only within its URL or `password=` pair."""
+
+_passed: Final[dict[str, str]] = {}
+"""The name of each variable that was passed to a program, by its value."""
+
+
+def register_passed(variables: Mapping[str, str]) -> None:
+    """Note the variables that a program under test gets from the user, so that their secrets are masked."""
+    _passed.update({value: name for name, value in variables.items()})
 
 
 def redact(text: str, arguments: Iterable[str] = ()) -> str:
