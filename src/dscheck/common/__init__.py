@@ -37,6 +37,7 @@
     exports.py           lazy imports of public names
     lazy.py              lazy imports of modules, and of the entries of registries
     syntax.py            the source of running code
+    assert_messages.py   recognises `assert a, b` with a second condition as its message
     generated_code.py    compiles syntax trees that stand in for a user's function
     interpreter.py       whether the bytecode of the running Python is known
     version.py           the version of the package
