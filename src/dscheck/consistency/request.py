@@ -6,13 +6,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any
 
-from dscheck.common.account import Account, check_strictness
+from dscheck.common.account import Account, check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option
 from dscheck.common.packages import expand_dotted_name
 from dscheck.common.shared_options import (
+    ACCEPT,
     ALLOW_VACUOUS,
     CLUSTER,
     CONSISTENCY,
@@ -58,6 +59,7 @@ class Request:
     memory: Annotated[int | None, MEMORY] = None
     disk: Annotated[Source | None, DISK.adapt("Only linearizability is then checked.")] = None
     cluster: Annotated[str | Cluster | None, CLUSTER] = None
+    accept: Annotated[Sequence[str], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     reader_options: Mapping[str, Any] = field(default_factory=dict)
@@ -70,6 +72,7 @@ class Request:
 
     def __post_init__(self) -> None:
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        object.__setattr__(self, "accept", parse_accepted(self.accept))
         if self.workload is not None and self.model is not None:
             options = f"{format_option('workload')} or {format_option('model')}"
             raise DscheckError(f"a workload has its own data type: use either {options}")
@@ -82,4 +85,4 @@ class Request:
 
     @property
     def account(self) -> Account:
-        return Account(allow_vacuous=self.allow_vacuous, strict=self.strict)
+        return Account(accepted=tuple(self.accept), allow_vacuous=self.allow_vacuous, strict=self.strict)

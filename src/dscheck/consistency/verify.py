@@ -21,7 +21,7 @@ from pathlib import Path
 from threading import current_thread, main_thread
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible, reraise_interrupt
@@ -104,6 +104,7 @@ def verify(
     cluster: str | Cluster | None = None,
     max_line: int | None = None,
     max_size: int | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     raise_on_interrupt: bool = False,
@@ -135,10 +136,9 @@ def verify(
         cluster: a Ray cluster on which to check the partitions, as for `explore`.
         max_line: the limit on a line of a file, in bytes, as for `read`.
         max_size: the limit on the decompressed size of a file, as for `read`.
-        allow_vacuous: report "holds" even if nothing was tested, or if omitted operations could hide a
-            violation; otherwise the verdict is undecided.
-        strict: report undecided instead of "holds" after any warning, or if any input was neither used nor
-            explicitly ignored.
+        accept: the names of doubts, as the report gives them, that do not make the verdict undecided.
+        allow_vacuous: accept all doubts, even that nothing was tested.
+        strict: report undecided instead of "holds" if any input was neither used nor explicitly ignored.
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning. A time or memory limit
             still gives a result.
         **options: for a file, the options of `read`, such as `format`, `columns`, `functions` and `outcomes`.
@@ -155,6 +155,7 @@ def verify(
         Request,
         locals(),
         consistency=split_levels(consistency),
+        accept=parse_accepted(accept),
         reader_options={name: value for name, value in options.items() if value is not None},
     )
     with size_limits(max_line, max_size):

@@ -53,6 +53,7 @@ _TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
 _UNUSED_BY_DRAFT: Final = (
     "consistency",
     "initial",
+    "accept",
     "allow_vacuous",
     "strict",
     "Limits",
