@@ -87,7 +87,7 @@ def back_up(file: Path, replacement: Path | None = None) -> Path | None:
 
 
 def back_up_foreign(file: Path, own_start: bytes) -> None:
-    """Before a file is replaced, back it up with a warning, unless it begins like the writer's own files."""
+    """Before a file is replaced, back it up and say so, unless it begins like the writer's own files."""
     if not file.is_file():
         return
     with file.open("rb") as stream:
@@ -96,7 +96,7 @@ def back_up_foreign(file: Path, own_start: bytes) -> None:
         import logging  # rarely needed; without a configured handler it prints to stderr
 
         logging.getLogger("dscheck").warning(
-            "warning: %s exists: its old content is kept in the backup %s", file, backup
+            "%s exists: its old content is kept in the backup %s", file, backup
         )
 
 

@@ -52,7 +52,7 @@ class Option(NamedTuple):
     is_repeatable: bool = False
     """Whether it may be given several times. The field is then a tuple of the values."""
     no_effect: tuple[Case, ...] = ()
-    """The cases in which it has no effect. The command then prints a warning."""
+    """The cases in which it has no effect. The command then lists it as unused."""
     disables: tuple[str, ...] = ()
     """The options, by name or by section, that have no effect if this one is given."""
     default_text: str = ""

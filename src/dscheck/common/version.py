@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-_VERSION: Final = "0.9.0"
+_VERSION: Final = "0.10.0.dev0"
 """As in pyproject.toml. Reading it with `importlib.metadata` would take a tenth of a small check's time."""
 
 

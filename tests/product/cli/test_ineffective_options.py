@@ -1,4 +1,4 @@
-"""An option that has no effect gets a warning. The cases come from the options' declarations."""
+"""An option that has no effect is listed. The cases come from the options' declarations."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def list_all_cases(name):
     return command, [(option, case) for option in command.params for case in list_cases(command, option)]
 
 
-def find_warnings(command, option, case):
-    """Return the warnings if `option` is given, and the options of `case` are as it says."""
+def find_unused(command, option, case):
+    """Return the texts if `option` is given, and the options of `case` are as it says."""
     ctx = click.Context(command)
     ctx.set_parameter_source(option.name, click.core.ParameterSource.COMMANDLINE)
     # No other case must apply, so the options that one of them lacks are given.
@@ -35,16 +35,16 @@ def find_warnings(command, option, case):
 
 @pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", NAMES)
-def test_each_declared_case_warns_and_needs_all_its_conditions(name):
+def test_each_declared_case_is_listed_and_needs_all_its_conditions(name):
     command, cases = list_all_cases(name)
     assert isinstance(command, SectionedCommand) or not cases
     for option, case in cases:
         assert case.keys() <= {param.name for param in command.params}
-        [warning] = find_warnings(command, option, case)
-        assert warning.startswith(f"{option.opts[0]} has no effect with")
+        [text] = find_unused(command, option, case)
+        assert text.startswith(f"{option.opts[0]} has no effect with")
         for condition, wanted in case.items():
             opposite = not wanted if isinstance(wanted, bool) else ("other",)
-            assert find_warnings(command, option, {**case, condition: opposite}) == []
+            assert find_unused(command, option, {**case, condition: opposite}) == []
 
 
 @pytest.mark.parametrize("name", ["follow", "conform", "verify"])
@@ -84,16 +84,16 @@ def test_the_declared_options_of_explore_really_change_nothing():
             if "auto_walks" in case:
                 others.append("--no-auto-walks")
             run, result = search(*others, option.opts[0], *VALUES[option.name])
-            assert f"warning: {option.opts[0]} has no effect" in run.stderr
+            assert f"unused: {option.opts[0]} has no effect" in run.stderr
             assert result == search(*others)[1]
 
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(
-    ("arguments", "warning"),
+    ("arguments", "text"),
     [
         (
-            "explore peterson --length 2 --strict --no-auto-walks",
+            "explore peterson --length 2 --no-auto-walks",
             "--length has no effect without --auto-walks or --walks",
         ),
         (
@@ -104,6 +104,12 @@ def test_the_declared_options_of_explore_really_change_nothing():
         ("explore peterson --length 2 --walks 1 --accept-walks", ""),
     ],
 )
-def test_the_warning_keeps_the_exit_code(arguments, warning):
+def test_an_unused_option_keeps_the_exit_code(arguments, text):
     run = dscheck(*arguments.split())
-    assert (run.exit_code, run.stderr) == (0, warning and f"warning: {warning}\n")
+    assert (run.exit_code, run.stderr) == (0, text and f"unused: {text}\n")
+
+
+def test_a_strict_check_refuses_an_unused_option():
+    run = dscheck("explore", "peterson", "--length", 2, "--no-auto-walks", "--strict")
+    assert run.exit_code == 2
+    assert "--length has no effect without --auto-walks or --walks, and a strict" in run.stderr

@@ -2,7 +2,7 @@
 
     sections.py           the base classes of commands and options, whose help has headings
     common.py             derives click options from declarations, and parses their values
-    ineffective.py        warns of options that have no effect
+    ineffective.py        finds the options that have no effect
     switch_values.py      the error for `--strict false`
     models.py             commands that take a model, whose parameters become options
     name_conflicts.py     a parameter of a model that is named like an option of dscheck

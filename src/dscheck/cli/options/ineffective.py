@@ -1,6 +1,6 @@
-"""Warnings about options that have no effect, such as `--length` without `--walks`.
+"""Finds the options that have no effect, such as `--length` without `--walks`.
 
-If `--length` declares the `Case` `{"walks": False}`, the warning is "--length has no effect without --walks".
+If `--length` declares the `Case` `{"walks": False}`, the text is "--length has no effect without --walks".
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def list_cases(command: click.Command, option: click.Parameter) -> Iterator[Case
 
 
 def describe_ineffective_options(ctx: click.Context, values: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a warning for each given option that has no effect. `values` has all options by name."""
+    """Yield a text for each given option that has no effect. `values` has all options by name."""
     params = {str(param.name): param for param in ctx.command.get_params(ctx)}
     for option in ctx.command.params:
         if ctx.get_parameter_source(str(option.name)) is not ParameterSource.COMMANDLINE:

@@ -1,4 +1,4 @@
-"""Commands whose help shows their options under headings, and that warn of options without effect."""
+"""Commands whose help shows their options under headings, and that list the options without effect."""
 
 from __future__ import annotations
 
@@ -64,12 +64,14 @@ class SectionedCommand(UsageCommand):
         return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        warnings = describe_ineffective_options(ctx, self.resolve_options(ctx))
-        show((Line("warning", f"warning: {text}") for text in warnings), err=True)
+        unused = list(describe_ineffective_options(ctx, self.resolve_options(ctx)))
+        if unused and ctx.params.get("strict"):
+            raise click.UsageError(f"{unused[0]}, and a strict check refuses unused input; leave it out")
+        show((Line("note", f"unused: {text}") for text in unused), err=True)
         return super().invoke(ctx)
 
     def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
-        """Return the values of all options, from which the warnings are computed.
+        """Return the values of all options, which decide whether one has an effect.
 
         A subclass may add values from other sources, as `follow` adds a mapping from the model's own file.
         """
