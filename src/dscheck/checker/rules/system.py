@@ -30,6 +30,7 @@ from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules import phases
+from dscheck.checker.rules.audits.account import build_audit_account
 from dscheck.checker.rules.audits.allowance import Part, estimate_runs
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Stage
 from dscheck.checker.rules.audits.hidden_state import audit
@@ -71,6 +72,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
     from dscheck.checker.rules.runs.footprint import Footprint
+    from dscheck.common.account import Account
     from dscheck.common.limits import Budget
 
 MIN_SPLIT_COST: Final = 3_000
@@ -245,6 +247,10 @@ class System(CompiledModel):
     def create_copy(self) -> System:
         """Return a system for the same model and properties, without footprints."""
         return System(self.model, properties=self._properties, surroundings=self.surroundings, direct="off")
+
+    def build_audit_account(self) -> Account:
+        """Return the `list_assumptions`, and what the audits so far have left out or open."""
+        return build_audit_account(self)
 
     def list_assumptions(self) -> list[str]:
         """Return where the search may differ from Python, as far as it has not ruled that out."""

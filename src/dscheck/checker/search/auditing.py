@@ -33,7 +33,9 @@ from dscheck.common.errors import HiddenState, ModelError
 from dscheck.common.limits import Budget
 
 if TYPE_CHECKING:
+    from dscheck.checker.search.result import Result
     from dscheck.checker.search.symbolic.report import SymbolicReport
+    from dscheck.common.account import Account
 
 
 AUDIT_SAMPLE_SIZE: Final = 200
@@ -117,6 +119,10 @@ class Auditor:
                 error.args = (f"{error}. The cause may be {warning}",)
             raise
         self.footprints, self.is_complete = footprints, not self._budget.is_expired
+
+    def build_account(self, system: System, result: Result) -> Account:
+        """Return all that the audits add to the account of a result, which need not have its verdict yet."""
+        return system.build_audit_account()
 
     def _must_track_cached_results(self, system: System, report: Report | SymbolicReport, mode: str) -> bool:
         """A batch of direct runs may evict the results of an `lru_cache` before they are watched."""
