@@ -194,6 +194,8 @@ class Account:
     """Signs that "holds" is weaker than it looks."""
     accepted: tuple[str, ...] = ()
     """The names of the doubts that the user accepts."""
+    declared: tuple[str, ...] = ()
+    """The names in the `accepted_doubts` of a class. They serve all its runs, so none is listed as unused."""
     allow_vacuous: bool = False
     """Whether the user accepts all `doubts`."""
     strict: bool = False
@@ -210,6 +212,7 @@ class Account:
             untested=tuple(dict.fromkeys(self.untested + other.untested)),
             warnings=tuple(dict.fromkeys(self.warnings + other.warnings)),
             accepted=tuple(dict.fromkeys(self.accepted + other.accepted)),
+            declared=tuple(dict.fromkeys(self.declared + other.declared)),
             allow_vacuous=(self.allow_vacuous or other.allow_vacuous) and not strict,
             strict=strict,
         )
@@ -236,7 +239,7 @@ class Account:
 
     def accepts(self, name: str) -> bool:
         """Return whether the user accepts the doubt of this name."""
-        return self.allow_vacuous or name in self.accepted
+        return self.allow_vacuous or name in self.accepted or name in self.declared
 
     @property
     def open_doubts(self) -> tuple[Doubt, ...]:
@@ -363,6 +366,7 @@ class Account:
                 untested=tuple(Doubt(**one) for one in data.get("untested", ())),
                 warnings=tuple(data.get("warnings", ())),
                 accepted=tuple(data.get("accepted", ())),
+                declared=tuple(data.get("declared", ())),
                 allow_vacuous=data.get("allow_vacuous") is True,
                 strict=data.get("strict") is True,
             )

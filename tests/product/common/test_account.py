@@ -140,7 +140,8 @@ def test_strict_names_each_cause_and_the_way_out():
 
 
 def test_an_accepted_name_without_a_doubt_is_listed():
-    account = CHECKED + HIDING + Account(accepted=("no-key", "no-keys"))
+    account = CHECKED + HIDING + Account(accepted=("no-keys",), declared=("no-key", "other"))
+    assert account.verdict(complete=True) is Verdict.HOLDS
     assert dict(account.rows())["unused"] == "the accepted doubt no-keys did not arise"
 
 
