@@ -7,6 +7,7 @@ from typing import Literal
 
 from dscheck import Usage
 from dscheck.checker.notation.usage import Remark
+from dscheck.common.account import name_doubt
 from dscheck.services.log import Callback, Consumer, Log
 
 
@@ -43,9 +44,9 @@ class Kafka(Log):
         remedy = 'pass auto_offset_reset="earliest", or "latest" if that is intended'
         if self._records and not usage.mentions("seek"):
             text = f"a new group starts at the end of {self}, and so never reads the records of setup"
-            return Remark(f"{text}; {remedy}", is_warning=True)
+            return Remark(f"{text}; {remedy}", name_doubt("skipped-records", self.name))
         text = f"a new group may skip the records that precede its first poll ({remedy})"
-        return Remark(text, is_warning=False)
+        return Remark(text)
 
     def _loses_no_automatic_commits(self, usage: Usage) -> bool:
         return usage.can_happen("lose") and usage.mentions("subscribe")

@@ -15,7 +15,6 @@ from dscheck.checker.mutation.parallel import Results, check_locally, check_on_c
 from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.omissions import find_failed
 from dscheck.checker.search.request import (
     Audit,
     Engine,
@@ -24,7 +23,6 @@ from dscheck.checker.search.request import (
     model_parameters_first,
     resolve_model,
 )
-from dscheck.checker.search.result import Result
 from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
@@ -157,7 +155,7 @@ def mutate(
             instance, options, workers=workers, progress=progress, raise_on_interrupt=raise_on_interrupt
         )
         # A result is true only if the model holds. If the original does not, mutants would show nothing.
-        original = _apply_strictness(instance, trial.original) if strict else trial.original
+        original = trial.original
         if not original:
             return MutationReport(original=original, seconds=monotonic() - start)
 
@@ -173,14 +171,6 @@ def mutate(
             if raise_on_interrupt:
                 raise
     return replace(campaign.build_report(), strict=strict)
-
-
-def _apply_strictness(model: Model, original: Result) -> Result:
-    """Return the violation beyond the original's depth, if a strict search would report one."""
-    deeper = original.beyond_depth
-    if deeper is None or find_failed(model, original.request, deeper.finding) is not None:
-        return original
-    return deeper
 
 
 class _Campaign:

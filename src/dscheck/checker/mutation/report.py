@@ -151,7 +151,7 @@ class MutationReport(Outcome):
         if self.unchecked:
             parts.append(f"{self.unchecked:,} not checked")
         tally = f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
-        return tally if self.original.beyond_depth is None else f"{tally}; {self.original.sentence()}"
+        return tally
 
     def _list_undecided_parts(self) -> Iterator[Notice]:
         yield from (notice for notice in self.original.list_notices() if notice.part)

@@ -15,7 +15,7 @@
 
 A property that is ignored cannot be violated, so the verdict would be "holds". `Model` therefore raises an
 error for each result of `find_lost_marks` that is certainly a mistake. The other results may be on purpose,
-and the search reports them as warnings.
+and the search reports them as doubts.
 
 The first two cases above are found in the class, and the third in the syntax tree of the file.
 """
@@ -47,6 +47,8 @@ from dscheck.common.syntax import NamedFunction, first_line
 
 
 class LostMark(NamedTuple):
+    name: str
+    """The name of the marked function."""
     message: str
     is_certain: bool
 
@@ -80,7 +82,7 @@ def _find_missing_arguments(model: type, cls: type) -> Iterator[LostMark]:
         if isfunction(spec) and spec.__name__ == name and getattr_static(model, name, None) is member:
             example = "lambda self: TheSpec(...)" if kind == "refines" else "Register()"
             message = f"@{kind} has no argument, so it would be ignored; write @{kind}({example})"
-            yield LostMark(f"{cls.__name__}.{name}: {message}", is_certain=True)
+            yield LostMark(name, f"{cls.__name__}.{name}: {message}", is_certain=True)
 
 
 def _explain_displaced(model: type, cls: type, function: FunctionType, member: Any) -> Iterator[LostMark]:
@@ -100,6 +102,7 @@ def _explain_displaced(model: type, cls: type, function: FunctionType, member: A
             wrapper = "a decorator" if isfunction(member) else f"@{type(member).__name__.strip('_')}"
             advice = "remove it, or give its wrapper @functools.wraps" if isfunction(member) else "remove it"
             yield LostMark(
+                name,
                 f"{subject}: {wrapper} hides @{own_mark.kind}, which would be ignored; {advice}",
                 is_certain=True,
             )
@@ -111,6 +114,7 @@ def _explain_displaced(model: type, cls: type, function: FunctionType, member: A
     # A replacement with another indentation is under an `if`, and so may be on purpose.
     is_conditional = later is not None and _find_indentation(later) != _find_indentation(code)
     yield LostMark(
+        name,
         f"{subject} is marked @{own_mark.kind}, but {other} has the same name and replaces it; rename one",
         is_certain=not is_conditional,
     )
@@ -193,7 +197,9 @@ def _find_in_file(
         has_one_decorator = len(node.decorator_list) == 1  # another decorator may register it
         previous = _find_previous_class(node, scope)
         if isinstance(scope, NamedFunction) and source.definitions[scope] in model_classes:
-            lost = LostMark(f"{subject} inside of the method {scope.name}; indent it less", has_one_decorator)
+            lost = LostMark(
+                node.name, f"{subject} inside of the method {scope.name}; indent it less", has_one_decorator
+            )
         elif previous in model_classes:
             is_certain = (
                 has_one_decorator
@@ -201,10 +207,14 @@ def _find_in_file(
                 and not _has_shared_marks(source, namespace)
             )
             lost = LostMark(
-                f"{subject}, but is outside of {model_classes[previous].__name__}; indent it", is_certain
+                node.name,
+                f"{subject}, but is outside of {model_classes[previous].__name__}; indent it",
+                is_certain,
             )
         elif scope is source.tree and _is_stray_global(node, previous, namespace, root):
-            lost = LostMark(f"{subject}, but is in no class; move it into the model", is_certain=False)
+            lost = LostMark(
+                node.name, f"{subject}, but is in no class; move it into the model", is_certain=False
+            )
         else:
             continue
         if not _is_in_a_model(source, node, root):

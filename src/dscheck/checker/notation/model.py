@@ -42,6 +42,7 @@ from dscheck.checker.notation.revisions import (
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
+from dscheck.common.account import parse_accepted
 from dscheck.common.annotations import strip_arguments
 from dscheck.common.errors import ModelError
 from dscheck.common.resources import collect_garbage_rarely
@@ -73,6 +74,8 @@ class Model(VariableOwner):
       safety properties only: liveness assumes that every message arrives.
     * "fifo": ordered for each pair of source and destination.
     """
+    accepted_doubts: ClassVar[tuple[str, ...]] = ()
+    """The names of the doubts that do not keep this model from passing, as for `--accept`."""
     mutants: ClassVar[list[type[Model]]] = []
     """The deliberately wrong variants that @mutant registered."""
     breaks: ClassVar[str | None] = None
@@ -103,6 +106,8 @@ class Model(VariableOwner):
                 f"{cls.__name__}.__init__: a model cannot define a constructor; write `def setup(self) -> "
                 "None`, and param(...) for arguments"
             )
+        if "accepted_doubts" in vars(cls):
+            cls.accepted_doubts = parse_accepted(cls.accepted_doubts, f"{cls.__name__}.accepted_doubts")
         if cls.network not in tuple(NETWORK_KINDS):
             kinds = ", ".join(map(repr, NETWORK_KINDS))
             raise ModelError(f"{cls.__name__}.network = {cls.network!r}: write one of {kinds}")

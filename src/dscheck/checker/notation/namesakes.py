@@ -27,6 +27,7 @@ from dscheck.checker.notation.member_code import iter_names
 from dscheck.checker.notation.revisions import (
     is_user_class,
 )
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.annotations import read_signature
 
 
@@ -37,25 +38,27 @@ class _Namesake(Enum):
     UNRELATED = auto()
     """It was written before the rename, for another purpose."""
     UNCLEAR = auto()
-    """It may be either. It counts as an override, with a warning."""
+    """It may be either. It counts as an override, with a doubt."""
 
 
 def is_unrelated(cls: type, name: str) -> bool:
     return _classify_namesake(cls, name) is _Namesake.UNRELATED
 
 
-def describe_namesakes(cls: type) -> Iterator[str]:
+def describe_namesakes(cls: type) -> Iterator[Doubt]:
     for former, current in list_renamed_methods(cls).items():
         namesake = _classify_namesake(cls, current)
         if namesake is _Namesake.UNCLEAR:
-            yield (
+            yield Doubt(
                 f"{cls.__name__}.{current} overrides the catalogue's method, which was called {former} up to "
-                "0.2.0; if that is intended, mark it with typing's @override, and otherwise rename it"
+                "0.2.0; if that is intended, mark it with typing's @override, and otherwise rename it",
+                name=name_doubt("namesake", current),
             )
         elif namesake and current in get_restored(cls) and isfunction(getattr_static(cls, current)):
-            yield (
+            yield Doubt(
                 f"{cls.__name__}.{current} does not override the catalogue's method, which is called "
-                f"{former} here; to override that, mark it with typing's @override, and otherwise rename it"
+                f"{former} here; to override that, mark it with typing's @override, and otherwise rename it",
+                name=name_doubt("namesake", current),
             )
 
 

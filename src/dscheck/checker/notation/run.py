@@ -203,7 +203,7 @@ class Run(ABC):
     """Whether the method has copied a node; see copies.py."""
 
     stored_copies: frozenset[str] = frozenset()
-    """The variables and message classes in which the method has stored a copy of a node, for a warning."""
+    """The variables and message classes in which the method has stored a copy of a node, for a doubt."""
 
     codec_calls = 0
     """How often it has thawed or frozen a value with containers."""

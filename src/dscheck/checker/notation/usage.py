@@ -13,6 +13,7 @@ from dscheck.checker.notation.code_index.libraries import find_module, find_pack
 from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.setup import SetupRun
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import user_code
 from dscheck.common.formatting import join_with_and
 from dscheck.common.simplifications import Simplification, is_simplification, list_simplifications
@@ -49,24 +50,19 @@ class Remark(NamedTuple):
     """What a service reports about a line of the model."""
 
     text: str
-    is_warning: bool
-    """Otherwise it is an assumption."""
+    doubt_name: str = ""
+    """Its name as a doubt; empty if it is an assumption."""
 
 
-class RelevantSimplifications(NamedTuple):
-    assumptions: tuple[str, ...]
-    warnings: tuple[str, ...]
-
-
-def describe_simplifications(model: Model) -> RelevantSimplifications:
+def describe_simplifications(model: Model) -> Account:
     """Describe those that matter to the model, each once for all the nodes that have it."""
     subjects: defaultdict[Simplification, list[str]] = defaultdict(list)
     for node, simplification in _find_relevant(model):
         subjects[simplification].append(node.name)
     texts = {one: one.describe(join_with_and(names)) for one, names in subjects.items()}
-    return RelevantSimplifications(
+    return Account(
         assumptions=tuple(text for one, text in texts.items() if not one.doubt_name),
-        warnings=tuple(text for one, text in texts.items() if one.doubt_name),
+        untested=tuple(Doubt(text, name=one.doubt_name) for one, text in texts.items() if one.doubt_name),
     )
 
 

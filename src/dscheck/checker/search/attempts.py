@@ -1,8 +1,7 @@
 """The searches of one engine for one request.
 
-Each attempt is an `Exploration`. In six cases the search is repeated:
+Each attempt is an `Exploration`. In five cases the search is repeated:
 
-* A user's subclass violates an advisory property. The next search leaves it out.
 * The model compares values with `is`, and had direct runs. The next search tracks every run, for the audit.
 * The model depends on the order of a dict's keys, or changes a shared container. The next search records that
   in its states; see notation/precision.py.
@@ -31,7 +30,7 @@ from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.auto_walks import AutoWalks
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened
 from dscheck.checker.search.exploration import Exploration
-from dscheck.checker.search.omissions import find_failed, omit_properties
+from dscheck.checker.search.omissions import omit_unsupported
 from dscheck.checker.search.ordered_search import SecondSearch, record_orders
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
@@ -97,14 +96,13 @@ class Attempts:
     def _search(self, model: Model, request: Request) -> tuple[Model, Result]:
         """Also return the model with the precision that the search has needed."""
         budget, checkpoint = self.budget, self.checkpoint
-        failed = checkpoint.failed_properties if checkpoint else []
         unsplit: frozenset[str] | None = frozenset()
         while True:
             unsplit = checkpoint.unsplit if checkpoint else unsplit
             # Coverage lists the values of whole places, and `mutate` compares them.
             if request.engine != "explicit" or request.coverage or is_mutating.get():
                 unsplit = None
-            current = omit_properties(model, request, failed)
+            current = omit_unsupported(model, request)
             exploration: Exploration | DividedWalks
             if request.walks is None:
                 exploration = Exploration(
@@ -127,8 +125,7 @@ class Attempts:
                 # The search counts as discarded, unless it turns out to be the last.
                 with Phase(phases.DISCARDED, is_whole=True) as phase:
                     result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
-                    name = None if result is None else find_failed(model, request, result.finding)
-                    if result is not None and name is None and not exploration.needs_tracked_runs:
+                    if result is not None and not exploration.needs_tracked_runs:
                         if isinstance(exploration, Exploration):
                             result = self._decide_orders(exploration, result, current)
                         phase.name, phase.is_whole = phases.OTHER, False
@@ -146,18 +143,10 @@ class Attempts:
                     checkpoint.restart_with(model.layout.precision)
                 continue
             if result is None:  # the checkpoint has prepared another attempt
-                assert checkpoint is not None
-                failed = checkpoint.failed_properties
                 continue
-            # Each of these repeats the search from the start, so the checkpoint must begin again too.
-            if exploration.needs_tracked_runs:
-                request = replace(request, direct="off")
-            elif name is not None:
-                failed = [*failed, name]
-            else:
-                return model, replace(result, failed_advisory=(*failed, *result.failed_advisory))
-            if checkpoint is not None:
-                checkpoint.restart_without(failed)
+            if not exploration.needs_tracked_runs:
+                return model, result
+            request = replace(request, direct="off")
 
 
 def _run_with_fitting_copies(

@@ -2,7 +2,7 @@
 
     while the levels grow        the search pauses now and then, and walks get a share of its forecast work
     after they find a violation  the search ends, unless it can reach that depth and give a shortest trace
-    after a search to a depth    they go somewhat deeper; a violation there is a warning, unless `strict`
+    after a search to a depth    they go somewhat deeper, and a violation there is the result
 
 This module decides how much they walk, by the work of forecast.py. `paused_walks` takes the walks.
 """
@@ -19,6 +19,7 @@ from dscheck.checker.rules import phases
 from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.checker.search.forecast import Work, estimate_work, forecast_states, is_growing
 from dscheck.checker.search.request import UNLIMITED_WALKS
+from dscheck.common.account import Account, Doubt
 from dscheck.common.limits import enforce_limits
 from dscheck.common.phases import Phase
 
@@ -73,9 +74,8 @@ class AutoWalks:
 
     @property
     def violation(self) -> Result | None:
-        """That of the walks, unless it lies beyond the requested depth."""
-        found, depth = self._walks.result if self._walks else None, self._request.depth
-        return None if found is None or (depth is not None and _count_steps(found) > depth) else found
+        """The violation that the walks have found, at any depth."""
+        return self._walks.result if self._walks else None
 
     @property
     def counters(self) -> Mapping[str, float]:
@@ -103,7 +103,7 @@ class AutoWalks:
         if (violation := self.violation) is None:
             return True
         # Liveness is checked only once all states are known.
-        depth = (request.depth or inf) if _is_about_liveness(violation) else _count_steps(violation)
+        depth = min(request.depth or inf, inf if _is_about_liveness(violation) else _count_steps(violation))
         states, stored = forecast_states(levels, depth) / reduction, sum(report.stored)
         seconds = self._budget.seconds_left
         return (
@@ -177,7 +177,7 @@ class AutoWalks:
         if result.finding is not None:
             return result
         started = self._budget.elapsed()
-        if result.stop == "depth" and result.audit_is_complete:
+        if result.stop == "depth" and result.audit_is_complete and self.violation is None:
             work = estimate_work(system, report).total
             allowed = max(SHARE * work, min(_SHARE_BEYOND_DEPTH * work, _WORK_BEYOND_DEPTH))
             # The result of the search remains valid after Ctrl-C.
@@ -185,25 +185,13 @@ class AutoWalks:
                 self._walk(system, report, allowed)
         if self._walks is None:
             return result
-        if self._decides_verdict(result):
+        if self.violation is not None:
             return self.report_violation(system, report)
         seconds = result.seconds + self._budget.elapsed() - started
-        return add_walks(replace(result, seconds=seconds), self._walks.stats, self._walks.result)
-
-    def _decides_verdict(self, result: Result) -> bool:
-        """Return whether the walks have a violation that replaces the result of the search."""
-        if self._walks is None or self._walks.result is None:
-            return False
-        if self._request.strict:
-            return True
-        if (violation := self.violation) is None:
-            return False
-        # A wrong @view may have hidden it. But a deadlock or a loop at the depth needs successors beyond it.
-        assert violation.finding is not None
-        return result.stop != "depth" or violation.finding.kind in ("always", "every_step")
+        return add_walks(replace(result, seconds=seconds), self._walks.stats)
 
 
-def add_walks(result: Result, stats: WalkStats | None, beyond_depth: Result | None) -> Result:
+def add_walks(result: Result, stats: WalkStats | None) -> Result:
     """Return the result of a search with what walks have done and reached besides it."""
     # A search of all states has decided each goal, and walks that ended in an error may not be real runs.
     walked = () if stats is None or stats.error or result.stop == "exhausted" else stats.reached
@@ -211,7 +199,11 @@ def add_walks(result: Result, stats: WalkStats | None, beyond_depth: Result | No
         replace(goal, reached=True, is_only_walked=True) if goal.name in walked and not goal.reached else goal
         for goal in result.goals
     )
-    return replace(result, auto_walks=stats, beyond_depth=beyond_depth, goals=goals)
+    account = result.account
+    if stats is not None and stats.is_error_suspect and result.stop != "exhausted":
+        reason = f"deeper random walks were stopped: {stats.error}"
+        account += Account(untested=(Doubt(reason, name="walks-stopped"),))
+    return replace(result, auto_walks=stats, goals=goals, account=account)
 
 
 def _count_steps(violation: Result) -> int:

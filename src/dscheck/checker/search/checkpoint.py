@@ -110,6 +110,8 @@ class Checkpoint:
         while (folder / _RESTARTED / "search.json").exists():
             folder /= _RESTARTED
         self._open(folder)
+        if self._manifest.get("failed_properties"):  # an earlier release went on without violated properties
+            self._open_subfolder()
 
     def _open(self, folder: Path, **fields: Any) -> None:
         """Read the manifest in this folder. If there is none, create one that also has the `fields`."""
@@ -151,9 +153,8 @@ class Checkpoint:
         search = self._manifest["search"]
         if search.get("model") in list_class_names(model):
             search["model"] = model.__name__
-        for names in (search.get("properties"), self._manifest.get("failed_properties")):
-            if isinstance(names, list):
-                names[:] = translate_names(model, names) or ()
+        if isinstance(names := search.get("properties"), list):
+            names[:] = translate_names(model, names) or ()
 
     def _restore_revision(self, model: Model) -> Model:
         # A manifest of release 0.2.0 has no revision, but counts the corrections of each model: n of them
@@ -198,16 +199,6 @@ class Checkpoint:
         self._save()
 
     @property
-    def failed_properties(self) -> list[str]:
-        """The advisory properties that have failed, and that the search leaves out."""
-        return list(self._manifest.get("failed_properties", ()))
-
-    def restart_without(self, failed_properties: list[str]) -> None:
-        self._discard_states()
-        self._manifest["failed_properties"] = failed_properties
-        self._save()
-
-    @property
     def precision(self) -> Precision:
         return Precision.from_json(self._manifest.get("precision", {}))
 
@@ -246,7 +237,7 @@ class Checkpoint:
 
         def report(event: dict[str, Any]) -> None:
             if "journal_error" in event:
-                _log_warning(
+                _log_note(
                     f"cannot write the checkpoint in {self.folder}: {event['journal_error']}. The search "
                     "continues, but its progress is no longer saved; to save it, stop the search, free some "
                     "space and resume"
@@ -285,10 +276,10 @@ class Checkpoint:
             self.has_live_copies = True
             return
         self._open_subfolder()
-        self._warn_of_copies()
+        self._log_note_on_copies()
 
-    def _warn_of_copies(self) -> None:
-        _log_warning(
+    def _log_note_on_copies(self) -> None:
+        _log_note(
             f"the states in {self.folder} may be wrong: {type(self.model).__name__} uses copies of nodes, "
             "and this search began with a release in which `copy` and `deepcopy` returned the node itself. "
             f"Its files are kept, and the search starts again in {self._file.parent}"
@@ -335,7 +326,7 @@ class Checkpoint:
         if self.model.layout.processes and "finds_stuck" not in self._manifest:
             # A loop now keeps the keys of its set or dict, so not even the sizes of the levels need agree.
             self._open_subfolder()
-            _log_warning(
+            _log_note(
                 f"the search in {self.folder} starts again in {self._file.parent}, because an earlier "
                 "release saved it and treated these processes differently, or the model has changed"
             )
@@ -344,7 +335,7 @@ class Checkpoint:
             "separates_late_requests" not in self._manifest and self.model.layout.remote_nodes
         ):
             self._open_subfolder()
-            _log_warning(
+            _log_note(
                 f"the search in {self.folder} starts again in {self._file.parent}, because an earlier "
                 "release saved it and treated some of its code differently, or the model has changed"
             )
@@ -367,7 +358,7 @@ class Checkpoint:
         self._open_subfolder(
             expected_levels=self._read_level_sizes(), merges_resets=self.merges_resets, **kept
         )
-        _log_warning(
+        _log_note(
             f"the search in {self.folder} is repeated from the start, because an earlier release, another "
             f"version of Python or another {format_option('compile')} saved it and numbered the values "
             "differently, or the model has changed. The counts of states will be compared. The former files "
@@ -383,7 +374,7 @@ class Checkpoint:
         if has_copies and former is not None and "revision" not in former:  # as `predates_node_copies`
             del self._manifest["expected_levels"]
             self._save()
-            self._warn_of_copies()
+            self._log_note_on_copies()
             raise CheckpointReopened
         expected = self._expected_levels[depth]
         self._close_subfolder()
@@ -506,7 +497,7 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
     }
 
 
-def _log_warning(text: str) -> None:
+def _log_note(text: str) -> None:
     import logging  # rarely needed; without a configured handler it prints to stderr
 
-    logging.getLogger("dscheck").warning("warning: %s", escape_unprintable(text))
+    logging.getLogger("dscheck").warning("note: %s", escape_unprintable(text))

@@ -46,7 +46,7 @@ from dscheck.checker.search.reduction.symmetry import SymmetryReduction
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result, build_empty_result
 from dscheck.checker.search.result_building import FinishedSearch, PythonWork, add_verdict
-from dscheck.common.account import Doubt
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import ControlFlow
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.phases import Phase
@@ -155,7 +155,7 @@ class Exploration:
         """Run the last stages of the audit of the order of keys, and update the verdict of its result."""
         with self._surroundings.undoing_on_restart(), suppress(KeyboardInterrupt):  # the assumption remains
             self._system.finish_precision_audit(search_again)
-        return add_verdict(self._system, result, self._view_doubt)
+        return self._add_verdict(result)
 
     @capturing_prints()
     @collecting_unawaited()
@@ -211,8 +211,8 @@ class Exploration:
         else:
             result = self._conclude(report, stop, liveness)
             self._diagnose(result.states)
-        if long_calls.warning and stop in ("time", "memory", "interrupted"):
-            return replace(result, mistakes=(long_calls.warning, *result.mistakes))
+        if long_calls.note and stop in ("time", "memory", "interrupted"):
+            return replace(result, notes=(long_calls.note, *result.notes))
         return result
 
     def _conclude(
@@ -222,11 +222,15 @@ class Exploration:
         if walks is not None and walks.violation is not None and self._paused_report is not None:
             return walks.report_violation(system, self._paused_report)
         with Phase(phases.REPORT):
-            result = add_verdict(system, self._build_result(report, stop, liveness), self._view_doubt)
+            result = self._add_verdict(self._build_result(report, stop, liveness))
         if walks is None or self.needs_tracked_runs:
             return result
         assert isinstance(report, Report)
         return walks.complete(system, report, result)
+
+    def _add_verdict(self, result: Result) -> Result:
+        of_view = Account(untested=() if self._view_doubt is None else (self._view_doubt,))
+        return add_verdict(self._system, result, of_view + self._auditor.build_account(self._system, result))
 
     def _diagnose(self, states: int) -> None:
         if (diagnosis := current_diagnosis.get()) is not None:

@@ -6,7 +6,7 @@ violation; see keep_going.py.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from os import PathLike
@@ -106,6 +106,7 @@ def explore(
     checkpoint_interval: float = DEFAULT_INTERVAL_SECONDS,
     disk: str | PathLike[str] | None = None,
     cluster: str | Cluster | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     profile: bool = False,
@@ -133,8 +134,7 @@ def explore(
         walks: take this many random walks instead of searching exhaustively. To walk for a given `time`,
             pass a number that is out of reach, such as ``10**15``.
         auto_walks: also take random walks while the levels of an explicit search grow, and beyond its
-            `depth`. Their violation ends a search that cannot reach its depth, or is in `beyond_depth`,
-            with a warning.
+            `depth`. Their violation is the result, unless the search finds one too.
         length: the maximum number of steps of a random walk.
         seed: the random seed of the walks and of the audit's sample.
         accept_walks: make the result true, with the exit code 0, if the walks end without a violation. Its
@@ -165,9 +165,9 @@ def explore(
         disk: a folder for temporary files, for states that do not fit in `memory`.
         cluster: distribute the search over a Ray cluster: "auto" for this machine's cluster, the
             "host:port" of its head, or "local" for a new one. `memory` then applies to each process.
-        allow_vacuous: report "holds" even if a @bound kept a property from being tested.
-        strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
-            A violation that walks find beyond `depth` makes the verdict "violated".
+        accept: the names of the doubts that do not prevent "holds", besides the model's `accepted_doubts`.
+        allow_vacuous: accept all doubts.
+        strict: report "undecided" instead of "holds" if an audit has tested only a sample.
         profile: print the CPU time of each phase and method with the result, and include it in the JSON.
         verbose: also report the first and last state, every failing guard, and internal statistics.
         all_steps: print a long counterexample without folding its repeated rounds.
@@ -212,8 +212,7 @@ def _set_up_and_search(arguments: Mapping[str, Any]) -> Result:
             # Engines that run at the same time each need their own instance.
             models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
-        result = stopped.result.with_warnings_accounted(strict=arguments["strict"])
-        return replace(result, shows_profile=arguments["profile"])
+        return replace(stopped.result, shows_profile=arguments["profile"])
     progress, raise_on_interrupt = arguments["progress"], arguments["raise_on_interrupt"]
     if hide := arguments["hide"]:  # a wrong name is refused before the search
         from dscheck.checker.traces.trace import select_variables
@@ -307,14 +306,8 @@ class _Search:
 
             invocation = build_invocation(models[0], result.request, result.engine)
             result = replace(result, invocation=invocation, folds_rounds=not options.all_steps)
-        if result.beyond_depth is not None:
-            from dscheck.checker.search.invocation import build_invocation
-
-            invocation = build_invocation(models[0], result.beyond_depth.request, result.engine)
-            result = replace(result, beyond_depth=replace(result.beyond_depth, invocation=invocation))
         if options.hide and result.trace is not None:
             result = replace(result, trace=result.trace.hide(options.hide))
-        result = result.with_warnings_accounted(strict=request.strict)
         return replace(result, shows_profile=options.profile, shows_states=options.verbose)
 
     def keep_going(

@@ -67,6 +67,9 @@ class Invocation:
         for name, value in self.options.items():
             if name == "properties":
                 yield from (_format_option("--property", selected) for selected in value)
+            elif name == "accept":
+                flag = qualify_flag("--accept") if "--accept" in self.param_flags else "--accept"
+                yield from (_format_option(flag, accepted) for accepted in value)
             elif name == "walks" and value == UNLIMITED_WALKS:
                 yield "--walks"
             else:

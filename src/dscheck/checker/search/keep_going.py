@@ -26,16 +26,17 @@ from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.search.diagnostics.profile import update_counters
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.invocation import build_invocation
-from dscheck.checker.search.omissions import FAILED_ADVISORY, find_failed, list_advisory
 from dscheck.checker.search.property_verdicts import DEADLOCK, METHOD, PropertyVerdict
+from dscheck.checker.search.reports.caveats import find_property_doubts
 from dscheck.checker.search.reports.headline import (
-    describe_later_violation,
     describe_violation,
     explain_undecided,
     format_range,
     format_scope,
 )
+from dscheck.checker.search.search_outcome import NO_PROPERTY
 from dscheck.checker.traces.finding import Finding, Location
+from dscheck.common.account import name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Progress
 from dscheck.common.user_frames import last_user_frame
@@ -113,9 +114,6 @@ class KeepGoing:
         violations: list[Result] = []
         for name, result in self._list_failures():
             kind = _find_kind(result, name, kinds)
-            if self._is_advisory(name, result):
-                failed[name, kind] = PropertyVerdict(name, kind, Verdict.UNDECIDED, FAILED_ADVISORY)
-                continue
             detail = describe_violation(result)
             failed[name, kind] = PropertyVerdict(name, kind, result.verdict, detail, len(violations))
             violations.append(replace(result, invocation=self._build_invocation(name, kind, result)))
@@ -139,12 +137,6 @@ class KeepGoing:
         for result in self._results:
             for name in _list_failed(result):
                 yield name, _select_goal(result, name) if _misses_goals(result) else result
-
-    def _is_advisory(self, name: str, result: Result) -> bool:
-        """A later search selects its properties, and so has not left out the advisory ones by itself."""
-        if _misses_goals(result):
-            return name in list_advisory(self._model, self._request)
-        return find_failed(self._model, self._request, result.finding) is not None
 
     def _build_invocation(self, name: str, kind: str, result: Result) -> Invocation:
         """Return the simplest search that finds this violation first."""
@@ -170,15 +162,14 @@ class KeepGoing:
         last = self._results[-1]
         if reason := self._explain_unfinished() or _explain_open(last, name, kind):
             return Verdict.UNDECIDED, reason
-        scope = ", ".join(filter(None, [format_scope(last).strip(), describe_later_violation(last, name)]))
-        return _conclude(last, scope, is_complete=last.is_finished)
+        return _conclude(last, format_scope(last).strip(), is_complete=last.is_finished)
 
 
 def _conclude(result: Result, scope: str, *, is_complete: bool = True) -> tuple[Verdict, str]:
     """Return what the account of a search allows for a property that the search has decided."""
     # A doubt about another property does not affect it.
-    doubts = (doubt for doubt in result.account.untested if not doubt.is_vacuity)
-    general = tuple(doubt for doubt in doubts if doubt.reason not in result.undecided.values())
+    specific = {NO_PROPERTY, *(doubt.name for doubt in find_property_doubts(result))}
+    general = tuple(doubt for doubt in result.account.untested if doubt.name not in specific)
     account = replace(result.account, untested=general)
     return account.verdict(complete=is_complete), account.obstacle or scope
 
@@ -245,7 +236,8 @@ def _explain_open(result: Result, name: str, kind: str) -> str:
     if name in result.unchecked_liveness:
         return explain_undecided(result)
     vacuous = dict(result.vacuous)
-    return f"vacuous: {vacuous[name]}" if name in vacuous and not result.request.allow_vacuous else ""
+    is_open = name in vacuous and not result.account.accepts(name_doubt("vacuous", name))
+    return f"vacuous: {vacuous[name]}" if is_open else ""
 
 
 def _explain_error(error: BaseException) -> str:

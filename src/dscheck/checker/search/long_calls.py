@@ -16,7 +16,7 @@ from dscheck.common.user_frames import is_user_code, library_folders
 _SIGNAL: Final[int] = getattr(signal, "SIGURG", 0)
 """It is ignored by default. Windows lacks it, and takes no samples."""
 _SAMPLE_SECONDS: Final = 0.25
-_WARNING_SECONDS: Final = 5.0
+_LOGGING_SECONDS: Final = 5.0
 
 
 class LongCalls:
@@ -31,8 +31,8 @@ class LongCalls:
         self._has_handler = False
         self._call: FrameType | None = None
         self._began = self._sampled = 0.0
-        self._has_warned = False
-        self.warning = ""
+        self._has_logged = False
+        self.note = ""
         """Empty unless the last two samples were in one call."""
 
     def __enter__(self) -> None:
@@ -58,18 +58,18 @@ class LongCalls:
             return
         seconds, frames = self._sampled, self._list_frames(innermost)
         if not frames or frames[-1] is not self._call:
-            self._call, self._began, self.warning = frames[-1] if frames else None, seconds, ""
+            self._call, self._began, self.note = frames[-1] if frames else None, seconds, ""
             return
         line = format_line(frames[0].f_code.co_filename, frames[0].f_lineno)
-        self.warning = (
+        self.note = (
             f"a call of {frames[-1].f_code.co_name} has not returned, and is at {line}. A step is atomic, so "
             "a loop in it cannot wait for another step: write require(...) for that"
         )
-        if seconds >= self._began + _WARNING_SECONDS and not self._has_warned:
+        if seconds >= self._began + _LOGGING_SECONDS and not self._has_logged:
             import logging  # rarely needed; without a configured handler it prints to stderr
 
-            self._has_warned = True
-            logging.getLogger("dscheck").warning("warning: %s", self.warning)
+            self._has_logged = True
+            logging.getLogger("dscheck").warning("note: %s", self.note)
 
     def _is_importing(self, innermost: FrameType | None) -> bool:
         inside = takewhile(lambda entry: id(entry[0]) != self._outermost, walk_stack(innermost))

@@ -62,29 +62,24 @@ def find_failed(model: Model, request: Request, finding: Finding | None) -> str 
     return name if may_fail(model, name, has_raised=finding.kind == "fault") else None
 
 
-def omit_properties(model: Model, request: Request, failed: Collection[str]) -> Request:
-    """Leave out the `failed` properties, and new ones that symmetry reduction does not support.
-
-    `request` is the user's own. The result has an `omission`, by which the report names what was left out.
-    """
-    if request.properties is not None:  # the user has selected them
+def omit_unsupported(model: Model, request: Request) -> Request:
+    """Leave out the properties of later revisions that `symmetry="on"` does not support, which is a doubt."""
+    if request.properties is not None or request.symmetry != "on":
         return request
     unsupported = {declared.name for declared in list_unsupported(model)}
-    # If an original property is unsupported too, leaving out the new ones would not help.
-    if request.symmetry != "on" or not unsupported <= set(list_new_properties(type(model))):
-        unsupported = set()
     names = list_default_properties(model)
-    dropped = [name for name in names if name in failed or name in unsupported]
-    if not dropped:
+    dropped = [name for name in names if name in unsupported]
+    # If an original property is unsupported too, leaving out the new ones would not help.
+    if not dropped or not unsupported <= set(list_new_properties(type(model))):
         return request
-    reasons, remedies = [], []
-    if failed:
-        reasons.append(FAILED_ADVISORY)
-        remedies.append(f"see the counterexample with dscheck explore --property {next(iter(failed))}")
-    if unsupported:
-        reasons.append("not with symmetry reduction")
-        remedies.append("leave out --symmetry on")
-    omission = Omission(", ".join(dropped), len(dropped), "; or ".join(reasons), ", or ".join(remedies))
+    omission = Omission(
+        ", ".join(dropped),
+        len(dropped),
+        "not with symmetry reduction",
+        "leave out --symmetry on",
+        may_hide_violation=True,
+        name="not-with-symmetry",
+    )
     return replace(
         request, properties=tuple(name for name in names if name not in dropped), omission=omission
     )

@@ -63,7 +63,7 @@ class SecondSearch:
         if _agree(first, second):
             return leave_open(labels - dicts)
         if second.finding is None:
-            second = add_walks(second, first.auto_walks, first.beyond_depth)
+            second = add_walks(second, first.auto_walks)
         self.replacement = second
         return Dependent(None)
 
@@ -158,5 +158,5 @@ def _is_spurious(second: Result, ordered: Collection[HolderName], system: System
 def _agree(first: Result, second: Result) -> bool:
     """Of two violations, only the second is known to be a run of Python."""
     has_same_goals = first.unreached_by_search == second.unreached_by_search
-    has_same_warnings = has_same_goals and first.never_enabled == second.never_enabled
-    return first.finding is None and second.finding is None and has_same_warnings
+    has_same_coverage = has_same_goals and first.never_enabled == second.never_enabled
+    return first.finding is None and second.finding is None and has_same_coverage

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import inspect
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
 from dscheck._compat.reported_names import list_former_names
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.account import Account
-from dscheck.common.notices import Notice
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
@@ -80,15 +79,9 @@ class ModelOutcome(Outcome):
     seconds: float
     account: Account = field(default_factory=Account)
     """The coverage, omissions and assumptions behind the verdict."""
-    mistakes: tuple[str, ...] = ()
-    """Warnings about probable mistakes in the model, such as a comparison with a misspelt value."""
+    notes: tuple[str, ...] = ()
+    """Remarks that help with a result that is no pass, such as a variable that kept growing."""
     failed_advisory: tuple[str, ...] = ()
-    """The properties that are false, but do not count as violations.
-
-    A later revision of a catalogue model has added them, and a user's subclass need not satisfy them.
-    """
-    revision_note: str = ""
-    """A warning about the revision of the catalogue model, if another one may give another verdict."""
     shows_states: bool = False
     """Whether the report is verbose, and so has the full first and last state of the trace."""
     folds_rounds: bool = False
@@ -103,22 +96,6 @@ class ModelOutcome(Outcome):
     def model(self) -> str:
         """The name of the model's class."""
         return self.origin.name
-
-    @property
-    @abstractmethod
-    def warnings(self) -> tuple[str, ...]:
-        """Caveats that weaken the verdict."""
-
-    def with_warnings_accounted(self, *, strict: bool) -> Self:
-        """Return the outcome with its warnings in the account.
-
-        With `strict`, a warning turns "holds" into "undecided". That has no effect on a violation.
-        """
-        added = Account(warnings=self.warnings, strict=strict and self.finding is None)
-        return replace(self, account=self.account + added)
-
-    def _list_doubts_and_warnings(self) -> Iterable[Notice]:
-        return (self.account + Account(warnings=self.warnings)).list_notices()
 
     @property
     def evidence(self) -> tuple[Finding | None, Trace | None]:
@@ -150,6 +127,7 @@ class ModelOutcome(Outcome):
         facts = [Fact(title, text) for title, text in self.summary_rows(verbose=self.shows_states)]
         facts += [Fact(title, text, "note") for title, text in self.account_rows()]
         facts += self._describe_notices()
+        facts += [Fact("note", text, "warning") for text in self.notes]
         rows, details = Facts([*facts, *self._describe_finding()]), list(self._build_details())
         finding, _ = self.evidence
         blocks = [rows, *details] if finding is None else [details[0], rows, *details[1:]]
@@ -207,6 +185,7 @@ class ModelOutcome(Outcome):
             "request": request,
             "sentence": self.sentence(),
             "account": self.account.to_json(),
+            "notes": list(self.notes),
             "stop": self.stop,
         }
 

@@ -21,12 +21,13 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import parameters_of, reject_misspelt
 from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.common.account import Omission, check_strictness
+from dscheck.common.account import Omission, check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, OptionError, from_arguments, require_choice, require_positive
 from dscheck.common.resources import default_memory
 from dscheck.common.shared_options import (
+    ACCEPT,
     ALL_STEPS,
     ALLOW_VACUOUS,
     AUDIT,
@@ -165,6 +166,7 @@ class Request:
     disk: Annotated[str | None, DISK] = None
     cluster: bool = False
     """Whether the search is distributed. The address is in `RunOptions`."""
+    accept: Annotated[tuple[str, ...], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     omission: Omission | None = None
@@ -257,6 +259,7 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
         # The user may have named properties as an earlier release did.
         properties=translate_names(model, arguments["properties"]),
+        accept=parse_accepted(arguments["accept"]),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )

@@ -17,9 +17,8 @@ from dscheck.checker.rules import phases
 from dscheck.checker.search.diagnostics.coverage import GoalRun, describe_coverage
 from dscheck.checker.search.diagnostics.profile import tabulate_costs, tabulate_fallbacks, tabulate_phases
 from dscheck.checker.search.outcome import find_origin
-from dscheck.checker.search.reports.caveats import format_warnings
-from dscheck.checker.search.reports.headline import checks_nothing, format_headline
-from dscheck.checker.search.reports.summary import advise_beyond_depth, describe_property, format_summary
+from dscheck.checker.search.reports.headline import format_headline
+from dscheck.checker.search.reports.summary import describe_property, format_summary
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.errors import DscheckError
@@ -58,10 +57,6 @@ class Result(SearchOutcome):
     goal_run: GoalRun | None = None
     """The run to a goal that the command `explore` exports, if there is no counterexample."""
 
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        return tuple(format_warnings(self))
-
     def sentence(self) -> str:
         return format_headline(self)
 
@@ -74,13 +69,7 @@ class Result(SearchOutcome):
             yield Notice("undecided", self.unfinished)
 
     def _list_doubts_and_warnings(self) -> Iterable[Notice]:
-        if not self.found:
-            return super()._list_doubts_and_warnings()
-        warnings = [text for violation in self.found for text in violation.warnings]
-        account = self.total_account
-        if self.remainder is not None and checks_nothing(self.remainder):  # every property has failed
-            account = replace(account, warnings=self.remainder.mistakes)
-        return dict.fromkeys([*account.list_notices(), *(Notice("warning", text) for text in warnings)])
+        return self.total_account.list_notices()
 
     def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
         return format_summary(self, verbose=verbose or self.shows_profile)
@@ -106,7 +95,7 @@ class Result(SearchOutcome):
         facts = super()._describe_finding()
         if self.invocation is not None:
             facts.append(Fact("repeat", f"with version {version()}: {self.invocation}"))
-        return [*facts, *advise_beyond_depth(self)]
+        return facts
 
     def _build_details(self) -> Iterator[Block]:
         yield from super()._build_details()
@@ -172,7 +161,6 @@ class Result(SearchOutcome):
             "repeat": None if self.invocation is None else str(self.invocation),
             **self._trace_summary_json(),
             "goal_run": None if self.goal_run is None else self.goal_run.to_json(),
-            "beyond_depth": None if self.beyond_depth is None else self.beyond_depth.to_json(),
             "covered": {
                 "states": self.states,
                 "states_accuracy": self.states_accuracy,

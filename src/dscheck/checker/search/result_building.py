@@ -1,9 +1,9 @@
-"""Builds the `Result` of a search from the engine's report: its counterexample, statistics, warnings and
+"""Builds the `Result` of a search from the engine's report: its counterexample, statistics, doubts and
 verdict."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -11,16 +11,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.inheritance import explain_violation
-from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.properties import SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules import phases
-from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint
-from dscheck.checker.search.diagnostics.accounting import build_account, find_untested_durable
+from dscheck.checker.search.diagnostics.accounting import build_account
 from dscheck.checker.search.diagnostics.coverage import (
     Goal,
     StateStore,
@@ -37,12 +34,12 @@ from dscheck.checker.search.lint.mistakes import (
     find_unstarted,
     reject_reads_of_stored_copies,
 )
-from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryReduction
+from dscheck.checker.search.reports.caveats import list_notes
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
-from dscheck.common.account import Doubt
+from dscheck.common.account import Account, Doubt
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget
 from dscheck.common.phases import Phase
@@ -118,8 +115,8 @@ class FinishedSearch:
             trace, finding = liveness.trace, liveness.finding
         is_unminimized |= liveness is not None and liveness.has_untraced_violation
         # A goal is unreachable only if all states were seen. A wrong @view may have hidden some, so after a
-        # doubt about it, a missed goal counts only if the user accepts doubts (`allow_vacuous`).
-        if finding is None and stop == "exhausted" and (self.view_doubt is None or request.allow_vacuous):
+        # doubt about it, a missed goal counts only if the user accepts that doubt.
+        if finding is None and stop == "exhausted" and self._trusts_view():
             finding = self._find_missed_goal(goals)
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
@@ -132,7 +129,7 @@ class FinishedSearch:
             verdict=Verdict.UNDECIDED,
             origin=find_origin(type(system.model)),
             params=system.model.params,
-            revision_note=self._describe_revision(finding),
+            notes=() if finding is None else tuple(self._explain_finding(finding)),
             request=request,
             stop=stop,
             finding=finding,
@@ -174,7 +171,7 @@ class FinishedSearch:
             has_merged_steps=system.merges_steps,
             cluster=self.pool.stats if self.pool else None,
             graph=self._build_graph(report),
-            mistakes=self._list_warnings(report, finding),
+            lint_account=Account() if finding else self._lint(report),
         )
         return replace(result, seconds=result.seconds + self.budget.elapsed())
 
@@ -190,19 +187,20 @@ class FinishedSearch:
         merged = () if self.quotient is None else self.quotient.merged
         return StateGraph(self.system, self.search, report, merged)
 
-    def _describe_revision(self, finding: Finding | None) -> str:
-        """Return the warning that another revision of a catalogue model may give another verdict, if so."""
+    def _trusts_view(self) -> bool:
+        accepted = (*self.request.accept, *self.system.model.accepted_doubts)
+        return self.view_doubt is None or self.request.allow_vacuous or self.view_doubt.name in accepted
+
+    def _explain_finding(self, finding: Finding) -> Iterator[str]:
+        """Yield what may have caused a violation, besides the protocol."""
+        yield from map(str, find_unstarted(self.system.model))
         cls = type(self.system.model)
-        if not (note := describe_former_revision(cls)):
-            return "" if finding is None else explain_violation(cls, finding.name)
-        if self.checkpoint is not None and self.checkpoint.has_former_revision:
-            return f"{note}; to check that, start again with another checkpoint folder"
-        return note
+        if note := describe_former_revision(cls) or explain_violation(cls, finding.name):
+            yield note
 
     def _find_missed_goal(self, goals: Iterable[Goal]) -> Finding | None:
-        """Return the first unreached goal as a violation. An advisory goal only gets a warning."""
-        advisory = list_advisory(self.system.model, self.request)
-        missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
+        """Return the first unreached goal as a violation."""
+        missed = (goal.name for goal in goals if not goal.reached)
         if (name := next(missed, None)) is None:
             return None
         from dscheck.checker.traces.finding import Finding, locate
@@ -210,13 +208,7 @@ class FinishedSearch:
         goal = next(goal for goal in self.system.model.declared("sometimes") if goal.name == name)
         return Finding("sometimes", name, location=locate(goal.function))
 
-    def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
-        always = tuple(warn_of_order(self.system.set_order_dependences))
-        if finding:
-            return (*always, *find_unstarted(self.system.model))
-        return (*always, *self.auditor.identity_warnings, *self._find_mistakes(report))
-
-    def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
+    def _lint(self, report: Report | SymbolicReport) -> Account:
         mistakes = find_mistakes(
             self.system,
             self._get_store(report) if self.keeps_states else None,
@@ -232,12 +224,14 @@ class FinishedSearch:
                 if is_small and not self.system.merges_steps
                 else None
             )
-            mistakes = chain(stuck.find_stuck_processes(self.system, store, report, build_graph), mistakes)
+            texts = stuck.find_stuck_processes(self.system, store, report, build_graph)
+            mistakes = chain((Doubt(text, name="stuck") for text in texts), mistakes)
         try:
             with Phase(phases.WARNINGS, is_whole=True):
-                return tuple(dict.fromkeys(mistakes))
+                return Account(untested=tuple(dict.fromkeys(mistakes)))
         except KeyboardInterrupt:  # the result of the search remains valid
-            return ("the search for mistakes in the model was interrupted",)
+            reason = "the search for mistakes in the model was interrupted"
+            return Account(untested=(Doubt(reason, name="lint-interrupted"),))
 
     def _build_process_graph(self, report: Report | SymbolicReport) -> process_graph.ProcessGraph | None:
         is_in_memory = self.request.disk is None and self.quotient is None
@@ -275,34 +269,13 @@ def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, 
     return dict(zip(system.counted, counts, strict=False))
 
 
-def add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Result:
+def add_verdict(system: System, result: Result, audits: Account) -> Result:
+    """Add the account, the verdict and the notes. It may be repeated once the audits know more."""
+    result = replace(result, audit_account=audits)
     account = build_account(system, result)
-    if view_doubt is not None:
-        account = replace(account, untested=(view_doubt, *account.untested))
     if result.finding is not None:
         verdict = Verdict.INVALID if result.finding.kind == "fault" else Verdict.VIOLATED
     else:
-        is_incomplete = bool(result.unchecked_liveness) or _depends_on_liveness(system.model, result)
-        verdict = account.verdict(complete=result.is_finished and not is_incomplete)
-    return replace(
-        result, verdict=verdict, account=account, untested_durable=find_untested_durable(system.model)
-    )
-
-
-def _depends_on_liveness(model: Model, result: Result) -> bool:
-    """Return whether the verdict needs a liveness property, which a search up to a depth cannot decide.
-
-    Normally such a search holds up to its depth, on the strength of its safety properties. It is undecided
-    instead if the user has selected properties by name, or if the model is a mutant that should violate the
-    open property (`breaks`). It is also undecided if nothing else was tested: deadlocks were not checked, and
-    each safety property is open or applied to nothing (`vacuous`).
-    """
-    if not (open_names := result.undecided_by_depth):
-        return False
-    safety = {
-        *result.safety_formulas,
-        *(checked.name for checked in result.properties if checked.kind in SAFETY),
-    }
-    has_safety = bool(safety.difference(dict(result.vacuous), open_names))
-    is_requested = result.request.selected is not None or model.breaks in open_names
-    return is_requested or not (has_safety or result.request.deadlock)
+        verdict = account.verdict(complete=result.is_finished and not result.unchecked_liveness)
+    notes = (*(result.notes if result.finding else ()), *list_notes(result))
+    return replace(result, verdict=verdict, account=account, notes=tuple(dict.fromkeys(notes)))

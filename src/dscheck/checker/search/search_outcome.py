@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Literal, Self
+from typing import TYPE_CHECKING, Final, Literal, Self
 
 from dscheck.checker.rules.profiler import MethodCost
 from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
@@ -31,6 +31,9 @@ from dscheck.common.account import Account
 if TYPE_CHECKING:
     from dscheck.checker.search.invocation import Invocation
     from dscheck.checker.search.worker_pool import ClusterStats
+
+NO_PROPERTY: Final = "no-property"
+"""The name of the doubt about a search that checks nothing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +51,7 @@ class WalkStats:
     error: str = ""
     """What has stopped them, such as an error in the model; usually empty."""
     is_error_suspect: bool = False
-    """Whether `error` may be a bug in the model, and so is a warning. The walks' own limits are none."""
+    """Whether `error` may be a bug in the model, and so is a doubt. The walks' own limits are none."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -66,11 +69,6 @@ class SearchOutcome(ModelOutcome):
     """The number of random walks that were taken; None for other searches."""
     auto_walks: WalkStats | None = None
     """The random walks besides an exhaustive search, unless there were none or it has its own violation."""
-    beyond_depth: Self | None = None
-    """The violation that those walks have found beyond `request.depth`.
-
-    It is a warning. With `strict`, it is the result itself instead, and this field is None.
-    """
     transitions: int | None
     """Transitions between the states that were found; None if not counted."""
     depth: int | None
@@ -103,13 +101,15 @@ class SearchOutcome(ModelOutcome):
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     safety_formulas: tuple[str, ...] = ()
     """The @temporal properties whose every violation shows on a finite path, as that of an invariant does."""
-    untested_durable: tuple[str, ...] = ()
-    """Variables declared to survive a crash (`durable`), if no node could crash in this search."""
     stored_copies: tuple[str, ...] = ()
     """The variables and message classes in which the model has stored a `copy` of a node.
 
-    A state can hold only the node itself, so the copied values were lost. The report warns of that.
+    A state can hold only the node itself, so the copied values were lost, which is a doubt.
     """
+    lint_account: Account = field(default_factory=Account)
+    """The part of `account` that is about probable mistakes in the model."""
+    audit_account: Account = field(default_factory=Account)
+    """The part of `account` that the audits have added."""
     stuck: int
     """States from which no state that satisfies the violated @recoverable property is reachable."""
     counts: Mapping[str, int | None]
@@ -202,8 +202,12 @@ class SearchOutcome(ModelOutcome):
         """
         if self.remainder is None:
             return self.account
-        # The last search has also left out the violated properties, but those have their verdicts.
-        return replace(self.remainder.account, left_out=self.account.left_out)
+        # The last search has also left out the violated properties, perhaps all, but those have verdicts.
+        account = self.remainder.account
+        left_out = (*self.account.left_out, *self.remainder.lint_account.left_out)
+        left_out += self.remainder.audit_account.left_out
+        untested = tuple(doubt for doubt in account.untested if doubt.name != NO_PROPERTY)
+        return replace(account, left_out=tuple(dict.fromkeys(left_out)), untested=untested)
 
     @property
     def engine(self) -> str:
@@ -221,11 +225,14 @@ class SearchOutcome(ModelOutcome):
         return self.is_finished and (self.stop == "depth" or self.pruned > 0)
 
     @property
+    def has_all_walks(self) -> bool:
+        """Whether the request was for random walks, and they ran up to their number or time limit."""
+        return self.stop in ("walks", "time") and bool(self.walks)
+
+    @property
     def has_clean_walks(self) -> bool:
-        """Whether random walks ran up to their number or time limit, tested something, and found nothing."""
-        has_ended = self.stop in ("walks", "time") and bool(self.walks) and self.finding is None
-        is_tested = self.request.allow_vacuous or (bool(self.transitions) and not self.is_vacuous)
-        return has_ended and is_tested and not self.account.obstacle
+        """Whether all random walks were taken, without a violation or a doubt."""
+        return self.has_all_walks and self.finding is None and not self.account.obstacle
 
     @property
     def exit_code(self) -> int:

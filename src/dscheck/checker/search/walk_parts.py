@@ -85,24 +85,20 @@ class DividedWalks:
             self._interruption = name_stop(interrupt)
         # The later parts continue where the first stopped, so its "states" is not the reason of the total.
         total = replace(total, stop="walks")
-        assumptions = list(first.assumptions)
         for part in sorted(parts, key=_position):
             if part.error is not None:
                 raise part.error
             if part.result is None:  # its child died, and an interruption prevented its repetition
                 continue
             total, self.needs_tracked_runs = add_results(total, part.result), part.needs_tracked_runs
-            assumptions += part.assumptions
             if part.is_final:
                 break
         if total.finding is None and self._interruption:
             total = replace(total, stop=self._interruption)
         # A child's request has only its share of the memory, and its verdict covers only its own walks.
         total = replace(total, request=self._request)
-        total = add_verdict(System(self._model, properties=self._request.properties), total, None)
-        distinct = tuple(dict.fromkeys((*total.account.assumptions, *assumptions)))
-        account = replace(total.account, assumptions=distinct)
-        return replace(total, account=account, seconds=self._budget.elapsed())
+        system = System(self._model, properties=self._request.properties)
+        return replace(add_verdict(system, total, total.audit_account), seconds=self._budget.elapsed())
 
     # -- in one process
 
@@ -120,8 +116,7 @@ class DividedWalks:
         result = exploration.run(self._progress and self._report)
         counters = {name: getattr(result, name) or 0 for name in COUNTERS}
         self._finished = add_counters([self._finished, counters])
-        assumptions = exploration.system.list_assumptions() if result.walks else ()
-        return Part(numbers, result, exploration.needs_tracked_runs, None, assumptions)
+        return Part(numbers, result, exploration.needs_tracked_runs)
 
     def _report(self, counters: Mapping[str, float]) -> None:
         assert self._progress is not None
@@ -131,15 +126,13 @@ class DividedWalks:
     def _take_part(self, numbers: range) -> Part:
         """Take walks with an empty cache, and with another one whenever that is full."""
         total = None
-        assumptions: list[str] = []
         while True:
             _free_cache()
             part = self._explore(numbers[total.walks :] if total is not None else numbers)
             assert part.result is not None
-            assumptions += part.assumptions
             total = part.result if total is None else add_results(replace(total, stop="walks"), part.result)
             if total.stop != "states" or part.is_final:
-                return Part(numbers, total, part.needs_tracked_runs, None, assumptions)
+                return Part(numbers, total, part.needs_tracked_runs)
 
     def _take_parts(self, first_size: int, parts: list[Part]) -> None:
         """Append the parts after the first, up to one that is final or has reached a limit.

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules.profiler import Fallback, MethodCost
 from dscheck.checker.search.diagnostics.coverage import cover_actions
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import LimitReached
 
@@ -35,8 +36,6 @@ class Part:
     """Whether the caller must repeat all walks with `direct="off"`, to audit a method that depends on `is`.
     """
     error: DscheckError | None = None
-    assumptions: Sequence[str] = ()
-    """Those of its audits."""
 
     @property
     def is_final(self) -> bool:
@@ -84,8 +83,11 @@ def add_results(earlier: Result, result: Result) -> Result:
             old if old.reached else new for old, new in zip(earlier.goals, result.goals, strict=True)
         ),
         vacuous=tuple(entry for entry in result.vacuous if entry in earlier.vacuous),
-        # A violation is reported with only the warnings of its own range.
-        mistakes=tuple(dict.fromkeys((() if result.finding else earlier.mistakes) + result.mistakes)),
+        # A violation is reported with only the doubts of its own range.
+        lint_account=result.lint_account
+        if result.finding
+        else _merge_accounts(earlier.lint_account, result.lint_account),
+        audit_account=_merge_accounts(earlier.audit_account, result.audit_account),
         stored_copies=tuple(sorted({*earlier.stored_copies, *result.stored_copies})),
         python_calls=earlier.python_calls + result.python_calls,
         python_seconds=earlier.python_seconds + result.python_seconds,
@@ -93,6 +95,11 @@ def add_results(earlier: Result, result: Result) -> Result:
         audited=earlier.audited + result.audited,
         audit_is_complete=earlier.audit_is_complete and result.audit_is_complete,
     )
+
+
+def _merge_accounts(earlier: Account, later: Account) -> Account:
+    total = earlier + later
+    return replace(total, left_out=tuple(dict.fromkeys(total.left_out)))
 
 
 def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:

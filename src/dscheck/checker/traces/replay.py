@@ -59,7 +59,7 @@ class Replay(Outcome):
     obstacle: str | None
     """The reason why a saved step could not be taken; None if all could."""
     revision_note: str = ""
-    """A warning, if the catalogue has a later revision of the model."""
+    """A note, if the catalogue has a later revision of the model."""
     shows_states: bool = False
     """Whether the report has the full first and last state of the trace."""
     folds_rounds: bool = True
@@ -76,8 +76,8 @@ class Replay(Outcome):
 
     @property
     def account(self) -> Account:
-        """The account of a replay has only warnings."""
-        return Account(warnings=tuple(filter(None, (self.revision_note,))))
+        """The account of a replay is empty, since it never passes."""
+        return Account()
 
     def sentence(self) -> str:
         if self.obstacle is not None:
@@ -90,7 +90,7 @@ class Replay(Outcome):
         return f"The trace still applies, and {self.finding.name} still fails at its end"
 
     def report(self) -> Report:
-        facts = self._describe_notices()
+        facts = [Fact("note", self.revision_note, "warning")] if self.revision_note else []
         facts += [Fact("changed", difference) for difference in self.differences]
         if self.obstacle is not None:
             facts.append(Fact("stopped", f"step {len(self.trace.steps) + 1}: {self.obstacle}"))

@@ -73,7 +73,7 @@ def read_saved_trace(
 ) -> tuple[Trace, Finding | None]:
     """Return the trace of a saved result, and its finding. A run of `dscheck step` need not have a finding.
 
-    A result without a trace of its own may have that of a violation beyond its depth.
+    A result of release 0.9.0 or earlier may instead have the trace of a violation beyond its depth.
 
     Raises DscheckError if the result is damaged or has no trace.
     """

@@ -185,8 +185,6 @@ def _add_phases(result: Result, added: Mapping[str, float]) -> Result:
 
 def _with_full_paths(result: Result) -> Result:
     """`resume` has changed the working directory, so the command that repeats a search needs full paths."""
-    if result.beyond_depth is not None:
-        result = replace(result, beyond_depth=_with_full_paths(result.beyond_depth))
     if result.remainder is not None:
         result = replace(result, remainder=_with_full_paths(result.remainder))
     if result.invocation is None:

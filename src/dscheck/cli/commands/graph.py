@@ -81,5 +81,5 @@ def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) 
         summary = f"{caveat} It shows {size} of {result.model}."
     else:
         summary = f"{result.model} has {size}"
-    warnings = [Line("warning", f"warning: {mistake}") for mistake in result.mistakes]
-    show([Line("plain", summary), *warnings], err=True)
+    notes = [Line("warning", f"note: {doubt}") for doubt in result.lint_account.untested]
+    show([Line("plain", summary), *notes], err=True)

@@ -153,7 +153,7 @@ def note_operation(name: str) -> list[str]:
 def must_await[**P, T](helper: Callable[P, T]) -> Callable[P, T]:
     """Mark a generator that makes remote calls, so that a call without `await` or `yield from` is an error.
 
-    An `async def` needs no mark, and gets a warning instead.
+    An `async def` needs no mark, and gets a doubt instead.
     """
 
     @wraps(helper)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from dscheck.common.account import Doubt
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -35,8 +36,8 @@ class Processes:
         """The variable of each instance."""
         self.left_sites: set[tuple[str, ...]] = set()
         """Those from which a step was taken; see `identify_site`."""
-        self.warnings: set[str] = set()
-        """The warnings of coroutines: for a call that was never awaited, or code that is not modelled."""
+        self.doubts: set[Doubt] = set()
+        """What steps have shown, such as a call that was never awaited, or code that is not modelled."""
         self.assumptions: set[str] = set()
         """The limits that a step has reached."""
         self.loop_attributes: dict[str, object] = {}

@@ -1,25 +1,30 @@
 """The account of a search or a proof: what it covered, left out and assumed.
 
 For example, a model with `losses=0` gets the assumption "no losses", and a search with `--property` lists the
-other properties as left out. If no property could fail, a doubt turns "holds" into "undecided".
+other properties as left out. The doubts come from reports/caveats.py, lint/ and the audits.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, PROPERTIES
-from dscheck.checker.notation.revisions import find_revision, list_missing_properties
+from dscheck.checker.notation.revisions import (
+    describe_former_revision,
+    find_original,
+    find_revision,
+    list_missing_properties,
+)
 from dscheck.checker.notation.usage import describe_simplifications
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
 from dscheck.checker.rules.instances import UNFAIR
-from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.lint.service_uses import review_service_uses
-from dscheck.checker.search.omissions import FAILED_ADVISORY
+from dscheck.checker.search.reports.caveats import find_coverage_doubts
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.common.formatting import join_with_and
+from dscheck.common.formatting import join_first, join_with_and
 from dscheck.common.option_names import format_option
 
 if TYPE_CHECKING:
@@ -30,21 +35,41 @@ if TYPE_CHECKING:
 
 def build_account(system: System, result: Result) -> Account:
     """`result` need not have its verdict yet."""
-    model = system.model
-    must_be_audited = result.request.strict and result.finding is None and result.is_finished
+    model, request = system.model, result.request
     counts = {"state": result.states, "transition": result.transitions}
-    return Account(
+    of_search = Account(
         exercised=tuple(
             Exercise(unit, count) for unit, count in counts.items() if result.states and count is not None
         ),
         left_out=tuple(_find_omissions(system, result)),
-        assumptions=(*_list_assumptions(model, result), *system.list_assumptions()),
-        untested=(
-            *_find_untested(result),
-            *_find_unaudited_changes(system, result),
-            *(find_unaudited(system) if must_be_audited else ()),
-        ),
-        allow_vacuous=result.request.allow_vacuous,
+        assumptions=tuple(_list_assumptions(model, result)),
+        accepted=request.accept,
+        allow_vacuous=request.allow_vacuous,
+        strict=request.strict and result.finding is None,
+    )
+    of_model = describe_model(model) + Account(assumptions=tuple(_describe_missing_faults(model)))
+    if result.finding is not None:
+        of_model = replace(of_model, untested=())
+    coverage = Account(untested=tuple(find_coverage_doubts(result)))
+    return of_search + of_model + result.audit_account + result.lint_account + coverage
+
+
+def describe_model(model: Model) -> Account:
+    """Return what every check of a model assumes and leaves out, and the doubts that the model accepts."""
+    revision = describe_former_revision(type(model))
+    # The user has not chosen the former revision if the class has fallen back to it.
+    is_fallback = find_original(type(model)) is not type(model)
+    assumptions = (
+        *describe_zero_budgets(model),
+        *describe_simplifications(model).assumptions,
+        *review_service_uses(model).assumptions,
+        *([revision] if revision and not is_fallback else []),
+    )
+    return Account(
+        left_out=tuple(find_revision_omissions(model)),
+        assumptions=assumptions,
+        untested=(Doubt(revision, name="former-revision"),) if revision and is_fallback else (),
+        accepted=model.accepted_doubts,
     )
 
 
@@ -57,10 +82,9 @@ def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
         yield f"states with the same {name_views(model)} behave alike"
     if result.stop == "depth":
         yield f"depth at most {result.depth}"
-    yield from describe_zero_budgets(model)
-    yield from _describe_missing_faults(model)
-    yield from describe_simplifications(model).assumptions
-    yield from (remark.text for remark in review_service_uses(model) if not remark.is_warning)
+    liveness = [name for name in result.unchecked_liveness if name not in result.safety_formulas]
+    if result.walks is not None and liveness:
+        yield f"liveness was checked only on walks that got stuck or repeated states: {join_first(liveness)}"
 
 
 def _describe_missing_faults(model: Model) -> Iterator[str]:
@@ -70,6 +94,8 @@ def _describe_missing_faults(model: Model) -> Iterator[str]:
         yield f'no call times out{", even at a crash" if has_crashes else ""} (add budget("lose", 1))'
     if has_crashes and (names := [one.name for one in layout.processes if one.node_index is None]):
         yield f"no crash of {' or '.join(names)} (add a node as a parameter)"
+    if not has_crashes and (durable := _list_durable(model)):
+        yield f"no node crashes, so durable(...) has no effect on {join_first(durable)}"
 
 
 def describe_bounds(model: Model) -> Iterator[str]:
@@ -86,14 +112,12 @@ def describe_zero_budgets(model: Model) -> Iterator[str]:
 def find_revision_omissions(model: Model) -> Iterator[Omission]:
     if names := list_missing_properties(type(model)):
         reason = f"newer than revision {find_revision(type(model))} of the model"
-        yield Omission(", ".join(names), len(names), reason, "check the latest revision")
+        yield Omission(
+            ", ".join(names), len(names), reason, "check the latest revision", name="newer-properties"
+        )
 
 
-def find_untested_durable(model: Model) -> tuple[str, ...]:
-    """Return the variables declared with `durable(...)`, if no node can crash, so that the declaration is
-    untested."""
-    if model.layout.can_happen("crash"):
-        return ()
+def _list_durable(model: Model) -> tuple[str, ...]:
     return tuple(
         f"{cls.__name__}.{name}"
         for cls in dict.fromkeys(map(type, model.layout.nodes))
@@ -139,14 +163,6 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
         yield result.request.omission
     elif names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property", ignored=True)
-    # A goal that a complete search has missed is a violation, unless it is advisory. There is no violation
-    # here, so the missed goals are advisory.
-    if result.finding is None and result.stop == "exhausted" and (names := list(result.unreached)):
-        yield Omission(", ".join(names), len(names), FAILED_ADVISORY)
-    yield from find_revision_omissions(system.model)
-    if names := list(result.undecided_by_depth):
-        reason = "liveness, which --depth cannot decide"
-        yield Omission(", ".join(names), len(names), reason, "leave out --depth")
     if system.spec is not None:
         spec = system.spec.model
         if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:
@@ -167,38 +183,3 @@ def find_unaudited(system: System) -> Iterator[Doubt]:
             f"it is only assumed that the order of sets does not matter to {join_with_and(methods)}",
             f"iterate over sorted(...), or test every state with {format_option('audit', 'all')}",
         )
-
-
-def _find_unaudited_changes(system: System, result: Result) -> Iterator[Doubt]:
-    """Yield a doubt if steps have changed a global, and a limit has ended the test whether that matters."""
-    if result.finding is not None or not result.is_finished or result.audit_is_complete:
-        return
-    for audited in filter(None, (system, system.spec)):
-        surroundings = audited.surroundings
-        if surroundings is not None and surroundings.changed and not surroundings.are_changes_audited:
-            yield Doubt(
-                f"the audit stopped before testing whether the changes to {surroundings.changed} matter",
-                "raise the limits, or keep what changes in a variable",
-            )
-
-
-def _find_untested(result: Result) -> Iterator[Doubt]:
-    """Yield the reasons why the properties of a finished search could not fail."""
-    if result.finding is not None or not result.is_finished:
-        return
-    # A property that a @bound left undecided is a doubt. One that `--depth` left undecided is only an
-    # omission, which `_find_omissions` reports.
-    if result.is_partial and not result.undecided_by_depth:
-        remedy = (
-            "raise the @bound or, if it limits a counter or a log that grows forever, replace it by a @view"
-        )
-        yield from (Doubt(reason, remedy) for reason in result.undecided.values())
-    vacuous = dict(result.vacuous)
-    are_vacuous = all(checked.name in vacuous for checked in result.properties)
-    # The limit may have cut the behaviours off before their first client operation, which has its own remedy.
-    if result.is_partial and are_vacuous and NO_OPERATION in vacuous.values():
-        limit = "--depth" if result.stop == "depth" else "the @bound"
-        yield Doubt.of_vacuity(f"{NO_OPERATION} within {limit}", f"raise {limit}")
-    elif result.is_vacuous:
-        remedy = "correct the properties, or choose parameters and limits that exercise them"
-        yield Doubt.of_vacuity("every property is vacuous", remedy)

@@ -1,4 +1,4 @@
-"""Warnings about probable mistakes in a model, which let its properties hold without saying what was meant.
+"""Probable mistakes in a model, which let its properties hold without saying what was meant. Each is a doubt.
 
     mistakes.py       runs all checks
     values.py         a variable or parameter had a value that its annotation excludes

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from dscheck.common.account import Doubt, name_doubt
+
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
@@ -18,7 +20,7 @@ _REASONS: Final = {
 """A budget for restarts is left out, since it is meant to be unused while that for crashes is 0."""
 
 
-def find_unused_budgets(system: System, store: StateStore) -> Iterator[str]:
+def find_unused_budgets(system: System, store: StateStore) -> Iterator[Doubt]:
     """`store` must have all reachable states."""
     layout = system.model.layout
     faults = [fault for fault in _REASONS if layout.can_happen(fault)]
@@ -26,4 +28,5 @@ def find_unused_budgets(system: System, store: StateStore) -> Iterator[str]:
     for fault in faults:
         budget = layout.budgets[fault]
         if len(codes[system.encoding.slots[budget].number]) == 1:
-            yield f"no step uses the budget `{budget}`: {_REASONS[fault]}"
+            reason = f"no step uses the budget `{budget}`: {_REASONS[fault]}"
+            yield Doubt(reason, name=name_doubt("unused-budget", budget))

@@ -4,7 +4,7 @@
         yield
         break
 
-A loop with a pause keeps only a copy of the generator's frame, and drops that. Coroutines get their warning
+A loop with a pause keeps only a copy of the generator's frame, and drops that. Coroutines get their doubt
 as they run (notation/processes/coroutines/finalizers.py).
 """
 
@@ -17,15 +17,17 @@ from inspect import isgeneratorfunction
 from dscheck.checker.notation.processes.blocks import has_cleanup, has_yield
 from dscheck.checker.search.lint.methods import Method, quote
 from dscheck.checker.search.lint.targets import guess_targets
+from dscheck.common.account import Doubt
 
 
-def check_cleanups(methods: Sequence[Method]) -> Iterator[str]:
+def check_cleanups(methods: Sequence[Method]) -> Iterator[Doubt]:
     generators = [method for method in methods if isgeneratorfunction(method.function)]
     with_cleanup = {id(method.function) for method in generators if has_cleanup(method.node)}
     for method in generators:
         for call in _list_abandoned_calls(method):
             if not with_cleanup.isdisjoint(map(id, guess_targets(method, call.func, methods))):
-                yield method.warn(
+                yield method.doubt(
+                    "skipped-cleanup",
                     call,
                     f"{quote(call)} has a `finally` or `with` that is skipped if this loop ends early; "
                     "move that around the loop",

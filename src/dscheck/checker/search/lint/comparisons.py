@@ -1,7 +1,7 @@
 """Comparisons that always have the same result by mistake, such as `role == "laeder"`.
 
 Many invariants say that some value is never reached, so a comparison with an unreached value is not enough
-for a warning. One of these must apply:
+for a doubt. One of these must apply:
 
 * The annotation excludes the value: `role` is a `Literal["leader", "follower"]`.
 * The value is a string that no state holds, and that the model's files mention only in comparisons.
@@ -33,6 +33,7 @@ from dscheck.checker.search.lint.finite_types import (
     list_fields,
 )
 from dscheck.checker.search.lint.methods import UNKNOWN, Method, list_classes, quote
+from dscheck.common.account import Doubt
 from dscheck.common.annotations import list_alternatives
 from dscheck.common.spelling import similar_names
 
@@ -51,13 +52,13 @@ class Comparisons:
         self._system, self._misannotated, self._is_complete = system, misannotated, is_complete
         self._classes = list_classes(system.model)
         self._reported: set[tuple[Method, str]] = set()
-        """The strings that have had a warning in each method."""
+        """The strings that have had a doubt in each method."""
         self._variables = {name for cls in self._classes for name in variables_of(cls)}
 
-    def check(self, method: Method) -> Iterator[str]:
+    def check(self, method: Method) -> Iterator[Doubt]:
         for left, operator, right in method.iter_comparisons():
             if _is_plain_read(left) and _is_plain_read(right) and ast.dump(left) == ast.dump(right):
-                yield method.warn(left, f"{quote(left)} is compared with itself")
+                yield method.doubt("constant-comparison", left, f"{quote(left)} is compared with itself")
             elif isinstance(operator, _EQUALITY):
                 for subject, other in ((left, right), (right, left)):
                     yield from self._check_operand(method, subject, method.infer(subject), other)
@@ -77,7 +78,7 @@ class Comparisons:
                 case ast.Call(func=ast.Attribute(attr="in_flight"), args=[cls], keywords=keywords):
                     yield from self._check_wanted_fields(method, method.find_global(cls), keywords)
 
-    def _check_substring(self, method: Method, subject: ast.expr, text: ast.Constant) -> Iterator[str]:
+    def _check_substring(self, method: Method, subject: ast.expr, text: ast.Constant) -> Iterator[Doubt]:
         """Check `role in "leadercandidate"`, which is what `role in ("leader" "candidate")` means.
 
         The sign of the mistake is that the text contains a string that some state holds. A single letter does
@@ -85,11 +86,13 @@ class Comparisons:
         """
         is_variable = _find_attribute(subject) in self._variables
         if is_variable and any(len(word) > 1 and word in str(text.value) for word in self._reached):
-            yield method.warn(
-                text, f"{quote(subject)} is looked for in the string {quote(text)}; add a comma"
+            yield method.doubt(
+                "constant-comparison",
+                text,
+                f"{quote(subject)} is looked for in the string {quote(text)}; add a comma",
             )
 
-    def _check_wanted_fields(self, method: Method, cls: Any, keywords: list[ast.keyword]) -> Iterator[str]:
+    def _check_wanted_fields(self, method: Method, cls: Any, keywords: list[ast.keyword]) -> Iterator[Doubt]:
         """Check the keywords of a call such as `in_flight(Vote, role="laeder")`."""
         if not isinstance(cls, type):
             return
@@ -98,11 +101,11 @@ class Comparisons:
             value = method.find_global(keyword.value)
             if keyword.arg not in self._misannotated and _excludes(annotation, value):
                 text = f"{quote(keyword)} asks for a value that {format_annotation(annotation)} excludes"
-                yield method.warn(keyword.value, text)
+                yield method.doubt("constant-comparison", keyword.value, text)
 
     def _check_operand(
         self, method: Method, subject: ast.expr, annotation: Any, other: ast.expr
-    ) -> Iterator[str]:
+    ) -> Iterator[Doubt]:
         """Check a comparison of `other` with `subject` or its items, which have the type `annotation`."""
         name, value = _find_attribute(subject), method.find_global(other)
         if name in self._misannotated or (value is None and not name):
@@ -111,7 +114,11 @@ class Comparisons:
         if _excludes(annotation, value) or _has_other_class(annotation, other, method.infer(other)):
             # A mutant may assign the excluded value on purpose.
             if (name, ast.dump(other)) not in self._assigned:
-                yield method.warn(other, f"{compared}, which {format_annotation(annotation)} excludes")
+                yield method.doubt(
+                    "constant-comparison",
+                    other,
+                    f"{compared}, which {format_annotation(annotation)} excludes",
+                )
         elif isinstance(other, ast.Constant) and type(value) is str and value:
             # The search shows only the strings in the state, so the subject must be a part of it. If its
             # annotation has a `Literal`, the test above has decided already.
@@ -123,7 +130,9 @@ class Comparisons:
                 self._reported.add((method, value))
                 similar = similar_names(value, sorted(self._reached))
                 hint = f"; did you mean {format_value(similar[0])}?" if similar else ""
-                yield method.warn(other, f"{compared}, which no step of the model assigns{hint}")
+                yield method.doubt(
+                    "constant-comparison", other, f"{compared}, which no step of the model assigns{hint}"
+                )
 
     def _is_field(self, method: Method, subject: ast.expr) -> bool:
         classes = method.list_owner_classes(subject) if isinstance(subject, ast.Attribute) else []

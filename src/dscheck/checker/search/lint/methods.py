@@ -33,6 +33,7 @@ from dscheck.checker.search.lint.finite_types import (
     find_entry_type,
     find_item_type,
 )
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.annotations import list_alternatives, read_annotations
 from dscheck.common.syntax import NamedFunction
 
@@ -109,8 +110,12 @@ class Method:
         self.syntax_nodes = [inner for statement in node.body for inner in ast.walk(statement)]
         self._types: dict[str, Any] = {}
 
-    def warn(self, node: ast.expr | ast.stmt | ast.pattern, text: str) -> str:
+    def locate(self, node: ast.expr | ast.stmt | ast.pattern, text: str) -> str:
         return f"{self.node.name} ({format_line(self.function.__code__.co_filename, node.lineno)}): {text}"
+
+    def doubt(self, kind: str, node: ast.expr | ast.stmt | ast.pattern, text: str) -> Doubt:
+        """Return a doubt about a line of the method, with the name `kind:method`."""
+        return Doubt(self.locate(node, text), name=name_doubt(kind, self.node.name))
 
     def find_global(self, node: ast.expr) -> Any:
         """Return the value of a literal, a global name, or a member of an enum or module; else UNKNOWN."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Iterator
 from contextvars import ContextVar
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.lost_marks import find_displaced_marks, find_lost_marks
@@ -27,6 +28,7 @@ from dscheck.checker.search.lint.truth import check_conditions
 from dscheck.checker.search.lint.unstarted import check_unstarted
 from dscheck.checker.search.lint.unused import check_statements, check_unused_methods
 from dscheck.checker.search.lint.values import find_excluded_parameters, find_excluded_values
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -45,8 +47,8 @@ def find_mistakes(
     selected: Collection[str] | None,
     *,
     is_complete: bool,
-) -> Iterator[str]:
-    """Yield a warning for each probable mistake in a model, except in properties that were not selected.
+) -> Iterator[Doubt]:
+    """Yield a doubt for each probable mistake in a model, except in properties that were not selected.
 
     `store` is None after random walks, and `stored` is its number of states if it is an explicit search.
     `selected` is None for all properties. `is_complete` says whether all reachable states were visited.
@@ -65,11 +67,11 @@ def find_mistakes(
 
 def find_mistakes_in_source(
     system: System, selected: Collection[str] | None, misannotated: Collection[str] = (), *, is_complete: bool
-) -> Iterator[str]:
-    """Yield the warnings that need no reachable states. `misannotated` is as for `Comparisons`."""
-    yield from (lost.message for lost in find_lost_marks(type(system.model), Model))  # ineffective decorators
-    for cls in list_classes(system.model)[1:]:
-        yield from (lost.message for lost in find_displaced_marks(cls))
+) -> Iterator[Doubt]:
+    """Yield the doubts that need no reachable states. `misannotated` is as for `Comparisons`."""
+    model, *node_classes = list_classes(system.model)
+    for lost in chain(find_lost_marks(model, Model), *map(find_displaced_marks, node_classes)):
+        yield Doubt(lost.message, name=name_doubt("lost-decorator", lost.name))
     methods = list_methods(system.model)
     comparisons = Comparisons(system, misannotated, is_complete=is_complete)
     checked = _select(methods, selected)
@@ -85,12 +87,12 @@ def find_mistakes_in_source(
 
         yield from check_cleanups(methods)
     yield from find_excluded_parameters(system.model)
-    yield from describe_simplifications(system.model).warnings
-    yield from (remark.text for remark in review_service_uses(system.model) if remark.is_warning)
+    yield from describe_simplifications(system.model).untested
+    yield from review_service_uses(system.model).untested
 
 
-def find_unstarted(model: Model) -> Iterator[str]:
-    """Yield a warning for each generator or coroutine that never runs, which may also cause a violation."""
+def find_unstarted(model: Model) -> Iterator[Doubt]:
+    """Yield a doubt for each generator or coroutine that never runs, which may also cause a violation."""
     if not are_mistakes_skipped.get():
         yield from check_unstarted(model, _select(list_methods(model), ()))
 
@@ -119,7 +121,7 @@ def reject_reads_of_stored_copies(model: Model, holders: Collection[str]) -> Non
                 continue
             if _is_held(method, node.value, holders, aliases):
                 problem = f"{quote(node)} reads a stored copy of a node, which would change with the node"
-                raise ModelError(method.warn(node, f"{problem}; store the values that you need instead"))
+                raise ModelError(method.locate(node, f"{problem}; store the values that you need instead"))
 
 
 def _find_aliases(method: Method, holders: Collection[str]) -> set[str]:

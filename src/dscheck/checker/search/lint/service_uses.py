@@ -23,6 +23,7 @@ from dscheck.checker.notation.marks import list_remote_methods
 from dscheck.checker.notation.presentation import is_service
 from dscheck.checker.notation.usage import Remark, Usage, list_distinct_starts, reading_start
 from dscheck.checker.search.lint.methods import Method, list_methods, quote
+from dscheck.common.account import Account, Doubt, name_doubt
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -31,10 +32,10 @@ if TYPE_CHECKING:
 _INSPECTIONS: Final = "_dscheck_inspections"
 
 
-def review_service_uses(model: Model) -> list[Remark]:
+def review_service_uses(model: Model) -> Account:
     services = list(filter(is_service, model.layout.nodes))
     if not services or not model.layout.processes:
-        return []
+        return Account()
     methods = list_methods(model)
     remarks: list[Remark] = []
     for method in _select_process_code(model, methods):
@@ -42,7 +43,11 @@ def review_service_uses(model: Model) -> list[Remark]:
         remarks += _review_calls(method, services, methods)
         if any(hasattr(service, "subscribe") for service in services):
             remarks += _find_poll_timeouts(method, methods)
-    return list(dict.fromkeys(remarks))
+    distinct = dict.fromkeys(remarks)
+    return Account(
+        assumptions=tuple(one.text for one in distinct if not one.doubt_name),
+        untested=tuple(Doubt(one.text, name=one.doubt_name) for one in distinct if one.doubt_name),
+    )
 
 
 def _select_process_code(model: Model, methods: Sequence[Method]) -> list[Method]:
@@ -95,7 +100,8 @@ def _find_inspections(
                     f"{quote(node)} is for properties: in a process it takes no step, and has no isolation "
                     f"or faults, which may hide a race; {remedy} instead"
                 )
-            yield Remark(method.warn(node, text), is_warning=node not in in_guards)
+            name = "" if node in in_guards else name_doubt("inspection", method.node.name)
+            yield Remark(method.locate(node, text), name)
 
 
 def _list_parts(method: Method, function: str) -> set[ast.AST]:
@@ -120,7 +126,7 @@ def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Me
                 with reading_start(method.model, start):
                     remark = service._review_call(call.func.attr, keywords, usage)  # type: ignore[attr-defined]
                 if remark is not None:
-                    yield remark._replace(text=method.warn(call, remark.text))
+                    yield remark._replace(text=method.locate(call, remark.text))
 
 
 def _find_poll_timeouts(method: Method, methods: Sequence[Method]) -> Iterator[Remark]:
@@ -131,7 +137,7 @@ def _find_poll_timeouts(method: Method, methods: Sequence[Method]) -> Iterator[R
         match node:
             case ast.Call(ast.Attribute(attr="poll"), [ast.Constant(float(number)), *_]):
                 text = f"{quote(node)} sets max_records to {number}; for a timeout, write poll(wait=False)"
-                yield Remark(method.warn(node, text), is_warning=True)
+                yield Remark(method.locate(node, text), name_doubt("poll-timeout", method.node.name))
 
 
 def _select_owners(

@@ -11,23 +11,27 @@ import time
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import chain, pairwise
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.search.lint.methods import Method
+from dscheck.common.account import Doubt, name_doubt
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 
-def check_sleeps(system: System, methods: Sequence[Method]) -> Iterator[str]:
+def check_sleeps(system: System, methods: Sequence[Method]) -> Iterator[Doubt]:
     if system.surroundings is None or not system.model.layout.processes:
         return
     for file, line in sorted(system.surroundings.sleeps.union(_find_partial_sleeps(system, methods))):
         in_file = (method for method in methods if method.function.__code__.co_filename == file)
         method = next((method for method in in_file if _has_line(method.node, line)), None)
         if method is None or not _is_beside_pause(method, line):
-            yield f"{format_line(file, line)}: `time.sleep` lets no other step happen; {_advise(method)}"
+            reason = f"{format_line(file, line)}: `time.sleep` lets no other step happen"
+            name = name_doubt("sleep", method.node.name if method else Path(file).stem)
+            yield Doubt(reason, _advise(method), name=name)
 
 
 def _find_partial_sleeps(system: System, methods: Sequence[Method]) -> Iterator[tuple[str, int]]:

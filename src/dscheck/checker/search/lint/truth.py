@@ -18,25 +18,28 @@ from inspect import getattr_static, isfunction
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
 from dscheck.checker.search.lint.targets import list_targets
+from dscheck.common.account import Doubt
 from dscheck.common.annotations import read_annotations
 
 
-def check_conditions(method: Method) -> Iterator[str]:
+def check_conditions(method: Method) -> Iterator[Doubt]:
     for condition in dict.fromkeys(_iter_conditions(method)):
         if reason := _explain_truth(method, condition):
-            yield method.warn(condition, f"{quote(condition)} is always true: {reason}")
+            yield method.doubt("always-true", condition, f"{quote(condition)} is always true: {reason}")
     # Find `s.size == 0` where `size` is a method. A comparison with None may test an optional callback.
     for left, _, right in method.iter_comparisons():
         for operand, other in ((left, right), (right, left)):
             is_data = isinstance(other, ast.Constant) and other.value is not None
             if is_data and is_method(method, operand):
-                yield method.warn(operand, f"{quote(operand)} is compared, but not called; add ()")
+                yield method.doubt(
+                    "constant-comparison", operand, f"{quote(operand)} is compared, but not called; add ()"
+                )
     if method.kind in (*SAFETY, *LIVENESS):
         yield from _check_loops(method)
 
 
-def _check_loops(method: Method) -> Iterator[str]:
-    """Warn of a loop in a property that ends with `return condition`, and so tests only one item.
+def _check_loops(method: Method) -> Iterator[Doubt]:
+    """Find a loop in a property that ends with `return condition`, and so tests only one item.
 
     With a `continue` in it, the loop may be a deliberate search for the first matching item.
     """
@@ -45,7 +48,9 @@ def _check_loops(method: Method) -> Iterator[str]:
             case ast.For(body=[*_, ast.Return(value=ast.expr() as value) as last]):
                 is_condition = is_boolean(value) or isinstance(method.find_global(value), bool)
                 if is_condition and not any(isinstance(inner, ast.Continue) for inner in ast.walk(node)):
-                    yield method.warn(last, "the loop returns at its first item; write all(...) or any(...)")
+                    yield method.doubt(
+                        "first-item", last, "the loop returns at its first item; write all(...) or any(...)"
+                    )
 
 
 def _iter_conditions(method: Method) -> Iterator[ast.expr]:
@@ -93,7 +98,7 @@ def _explain_truth(method: Method, condition: ast.expr) -> str:
         case ast.ListComp(elt=item, generators=loops) | ast.SetComp(elt=item, generators=loops):
             # `[t.up for t in peers]` is true whenever there are peers, which is hardly meant. But `[t for t
             # in peers if t.up]` is a sensible test for a match, and a second loop may filter too. A list of
-            # conditions gets the warning in any case, since their values are ignored.
+            # conditions is reported in any case, since their values are ignored.
             is_unfiltered = len(loops) == 1 and not loops[0].ifs and not _has_default(method, condition)
             if is_unfiltered or is_boolean(item) or method.infer(item) is bool:
                 return "unless it is empty; write all(...) or any(...) around it"

@@ -20,6 +20,7 @@ from dscheck.checker.notation.source import format_line
 from dscheck.checker.search.lint.methods import Method, quote
 from dscheck.checker.search.lint.targets import guess_targets
 from dscheck.checker.search.lint.unawaited import list_unawaited
+from dscheck.common.account import Doubt, name_doubt
 
 _ADVICE: Final = {
     "generator": "write `yield from` before it, in a @process or its helper",
@@ -40,23 +41,24 @@ _NEVER_ITERATING: Final = (
 )
 
 
-def check_unstarted(model: Model, methods: Sequence[Method]) -> Iterator[str]:
-    yield from sorted(model.layout.processes.warnings)
+def check_unstarted(model: Model, methods: Sequence[Method]) -> Iterator[Doubt]:
+    yield from sorted(model.layout.processes.doubts, key=str)
     reported: set[tuple[str, int]] = set()
     for method in methods:
-        for call, kind in _find_warnings(method, methods):
+        for call, kind in _find_unstarted_calls(method, methods):
             lines = range(call.lineno, (call.end_lineno or call.lineno) + 1)
             reported.update((method.function.__code__.co_filename, line) for line in lines)
             can_delegate = isgeneratorfunction(method.function) and kind != "context manager"
             advice = "write `yield from` before it" if can_delegate else _ADVICE[kind]
-            yield method.warn(call, f"{quote(call)} is a {kind} that never runs; {advice}")
+            yield method.doubt("never-runs", call, f"{quote(call)} is a {kind} that never runs; {advice}")
     for file, line, caller, callee in list_unawaited():
         if (file, line) not in reported:
             place = f"{caller} ({format_line(file, line)})"
-            yield f"{place}: this call of {callee} never runs; {_ADVICE['coroutine']}"
+            reason = f"{place}: this call of {callee} never runs; {_ADVICE['coroutine']}"
+            yield Doubt(reason, name=name_doubt("never-runs", caller))
 
 
-def _find_warnings(method: Method, methods: Sequence[Method]) -> Iterator[tuple[ast.Call, str]]:
+def _find_unstarted_calls(method: Method, methods: Sequence[Method]) -> Iterator[tuple[ast.Call, str]]:
     if isinstance(method.node, ast.AsyncFunctionDef):  # its calls are watched as it runs
         return
     parents = {child: node for node in method.syntax_nodes for child in ast.iter_child_nodes(node)}

@@ -23,6 +23,7 @@ from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
 from dscheck.checker.search.lint.targets import are_functions, guess_targets
 from dscheck.checker.search.lint.truth import is_boolean
+from dscheck.common.account import Doubt
 
 _PURE_METHODS: Final = ("union", "intersection", "difference", "symmetric_difference", "_replace")
 """Methods of sets and named tuples that return a new value, and change nothing."""
@@ -30,7 +31,7 @@ _REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
 """With one of these, a model may call any method by a computed name."""
 
 
-def check_statements(method: Method, methods: Sequence[Method]) -> Iterator[str]:
+def check_statements(method: Method, methods: Sequence[Method]) -> Iterator[Doubt]:
     variables = {name for cls in list_classes(method.model) for name in variables_of(cls)}
     read = {
         node.id
@@ -47,10 +48,12 @@ def check_statements(method: Method, methods: Sequence[Method]) -> Iterator[str]
     for node in method.syntax_nodes:
         match node:
             case ast.Expr(value=value) if advice := _advise_on_dropped(method, value, methods):
-                yield method.warn(node, f"{quote(value)} has no effect; {advice}")
+                yield method.doubt("no-effect", node, f"{quote(value)} has no effect; {advice}")
             case ast.Assign(targets=[ast.Name(id=name)]) if name in variables and name not in read:
                 advice = "write the variable's node, or `self`, before it"
-                yield method.warn(node, f"`{name} = ...` sets a local name that is never read; {advice}")
+                yield method.doubt(
+                    "no-effect", node, f"`{name} = ...` sets a local name that is never read; {advice}"
+                )
 
 
 def _advise_on_dropped(method: Method, value: ast.expr, methods: Sequence[Method]) -> str:
@@ -83,8 +86,8 @@ def _is_probe(method: Method, value: ast.expr) -> bool:
     return False
 
 
-def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
-    """Yield a warning for each unused method that looks like a step, a property or an override."""
+def check_unused_methods(methods: Sequence[Method]) -> Iterator[Doubt]:
+    """Yield a doubt for each unused method that looks like a step, a property or an override."""
     methods = [method for method in methods if issubclass(method.cls, VariableOwner)]
     files = {method.function.__code__.co_filename for method in methods}
     if methods:  # an application's coroutine may get the model, and call its methods
@@ -106,7 +109,7 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[str]:
         }
         # An override may be called by a base class, from another file.
         if name not in inherited and (advice := _advise_on_unused(method, inherited)):
-            yield method.warn(method.node, f"it is neither marked nor called; {advice}")
+            yield method.doubt("unused-method", method.node, f"it is neither marked nor called; {advice}")
 
 
 def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:

@@ -1,6 +1,6 @@
 """Reachable values that the annotation of their variable, or of a message's field, excludes.
 
-If `role: Literal["leader", "follower"]` is assigned a misspelt string, the warning begins:
+If `role: Literal["leader", "follower"]` is assigned a misspelt string, the doubt begins:
 
     s1.role = 'laeder' after elect(s1), but `role` is annotated ...
 
@@ -35,6 +35,7 @@ from dscheck.checker.search.lint.finite_types import (
     format_annotation,
     list_fields,
 )
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import DscheckError
 
 if TYPE_CHECKING:
@@ -47,7 +48,7 @@ _MAX_SEARCHED_STATES: Final = 5_000
 
 
 class Subject(NamedTuple):
-    """A variable or field, which gets at most one warning."""
+    """A variable or field, which gets at most one doubt."""
 
     name: str
     annotation: str
@@ -65,8 +66,8 @@ class _ExcludedValue(NamedTuple):
         return number_at(state, self.slot) == self.number
 
 
-def find_excluded_values(system: System, store: StateStore | None, stored: int) -> dict[Subject, str]:
-    """Return a warning for each variable or field that had an excluded value. See `find_mistakes`."""
+def find_excluded_values(system: System, store: StateStore | None, stored: int) -> dict[Subject, Doubt]:
+    """Return a doubt for each variable or field that had an excluded value. See `find_mistakes`."""
     excluded = _keep_reached(system, store, list(_iter_excluded_values(system)))
     if not excluded:
         return {}
@@ -79,20 +80,25 @@ def find_excluded_values(system: System, store: StateStore | None, stored: int) 
         with suppress(DscheckError):
             texts |= _search_first_steps(system, texts.keys())
     return {
-        subject: f"{texts[subject]}, but `{subject.name}` is annotated {subject.annotation}"
+        subject: _build_doubt(texts[subject], subject)
         for subject in dict.fromkeys(value.subject for value in excluded)
     }
 
 
-def find_excluded_parameters(model: Model) -> Iterator[str]:
-    """Warn of a parameter outside its annotation, or of such a constant that replaces it in a subclass."""
+def _build_doubt(observation: str, subject: Subject) -> Doubt:
+    reason = f"{observation}, but `{subject.name}` is annotated {subject.annotation}"
+    return Doubt(reason, name=name_doubt("outside-annotation", subject.name))
+
+
+def find_excluded_parameters(model: Model) -> Iterator[Doubt]:
+    """Find a parameter outside its annotation, or such a constant that replaces it in a subclass."""
     cls = type(model)
     for name in dict.fromkeys(name for _, name, member in list_members(cls) if isinstance(member, Param)):
         value = getattr_static(model, name)
         allowed = list_annotated_values(cls, name, type(value)) if isinstance(value, int | str) else []
         if allowed and value not in allowed:
             annotation = format_annotation(find_annotation(cls, name, cls))
-            yield f"{model}.{name} is {value!r}, but `{name}` is annotated {annotation}"
+            yield _build_doubt(f"{model}.{name} is {value!r}", Subject(name, annotation))
 
 
 def _keep_reached(

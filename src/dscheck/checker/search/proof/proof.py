@@ -190,10 +190,6 @@ class Proof(ModelOutcome):
         return self.has_searched_all and not self.account.obstacle
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        return tuple(_format_warnings(self))
-
-    @property
     def evidence(self) -> tuple[Finding | None, Trace | None]:
         return super().evidence if self.cti is None else (self.cti.finding, self.cti.trace)
 
@@ -298,17 +294,6 @@ def _format_headline(proof: Proof) -> str:
     if proof.finding is not None:
         return _format_violation(proof)
     return f"{proof.model} is undecided: {_format_stop(proof)}"
-
-
-def _format_warnings(proof: Proof) -> Iterator[str]:
-    if not (proof.is_closed or proof.has_searched_all):
-        yield (
-            "the proof covers only the values seen in the base case: "
-            "limit unbounded variables with a @lemma or a @bound"
-        )
-    yield from proof.mistakes
-    if proof.revision_note:
-        yield proof.revision_note
 
 
 def _summarize_cti(cti: Cti) -> str:

@@ -17,8 +17,6 @@ from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision
-from dscheck.checker.notation.usage import describe_simplifications
 from dscheck.checker.rules.audits.set_dependences import warn_of_order
 from dscheck.checker.rules.audits.set_order import audit_set_order
 from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
@@ -26,13 +24,11 @@ from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.search.diagnostics.accounting import (
     describe_bounds,
-    describe_zero_budgets,
-    find_revision_omissions,
+    describe_model,
     find_unaudited,
 )
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
-from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.omissions import FAILED_ADVISORY, may_fail
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.proof.automatic import AutomaticPhases
@@ -143,7 +139,7 @@ def prove(
         return run_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
 
     proof = raise_if_interrupted(run) if raise_on_interrupt else run()
-    return proof.with_warnings_accounted(strict=strict)
+    return proof
 
 
 class _Prover:
@@ -414,13 +410,21 @@ class _Prover:
         of_order = list(warn_of_order(self._system.set_order_dependences)) if self._is_prepared else []
         if verdict is Verdict.HOLDS and not self._is_set_order_audited and inferred is None:
             of_order.append("the audit stopped early, before it had tested the order of sets")
+        doubts = [*(Doubt(text, name="set-order") for text in of_order), *mistakes]
+        if not (self._is_closed or has_searched_all):
+            reason = "the proof covers only the values seen in the base case"
+            doubts.append(
+                Doubt(reason, "limit unbounded variables with a @lemma or a @bound", name="open-domains")
+            )
+        if finding is None:
+            account += Account(untested=tuple(doubts), strict=self._request.strict) + describe_model(
+                self._model
+            )
         return Proof(
             verdict=verdict,
-            mistakes=(*of_order, *dict.fromkeys(mistakes)),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
-            revision_note=describe_former_revision(type(self._model)),
             request=self._request,
             stop=stop,
             properties=tuple(self._properties),
@@ -470,14 +474,11 @@ class _Prover:
         checked = self._counters.checked if inferred is None else inferred.rules
         assumptions = (
             *(describe_bounds(self._model) if inferred is None else inferred.provisos),
-            *describe_zero_budgets(self._model),
-            *describe_simplifications(self._model).assumptions,
-            *(one.text for one in review_service_uses(self._model) if not one.is_warning),
             *(self._system.list_assumptions() if needs_audits else ()),
         )
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", checked)) if states else (),
-            left_out=(*left_out, *find_revision_omissions(self._model)),
+            left_out=tuple(left_out),
             untested=unaudited
             if self._properties
             else (Doubt("all its invariants are advisory, and failed"),),

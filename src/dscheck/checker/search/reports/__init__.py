@@ -2,7 +2,7 @@
 
 headline.py         the first line
 summary.py          the rows of statistics
-caveats.py          the warnings
+caveats.py          the doubts about its coverage, and the notes
 all_properties.py   the report of `keep_going`
 junit.py            JUnit XML
 sarif.py            SARIF

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from dscheck.checker.search.property_verdicts import DEADLOCK
-from dscheck.checker.search.reports.summary import advise_beyond_depth, format_lost_paths, format_remainder
+from dscheck.checker.search.reports.summary import format_lost_paths, format_remainder
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, join_first, join_with_and
 from dscheck.common.notices import describe_notices
@@ -48,9 +48,6 @@ def _format_headline(result: SearchOutcome) -> str:
         clauses.append("deadlocks")
     if names := [entry.name for entry in result.verdicts if entry.verdict is Verdict.INVALID]:
         clauses.append(f"raises an exception in {_join_names(names)}")
-    last = result.remainder
-    if last is not None and last.beyond_depth is not None and last.beyond_depth.finding is not None:
-        clauses.append(f"beyond depth {last.request.depth} fails in {last.beyond_depth.finding.name}")
     return f"{result.model} {', and '.join(clauses)}"
 
 
@@ -73,9 +70,9 @@ def _list_facts(result: SearchOutcome) -> Iterator[Fact]:
     if (last := result.remainder) is not None:
         yield from (Fact(title, text) for title, text in format_remainder(last))
         yield from result.total_account.describe(without="checked")
-    shown = {text for violation in result.violations for text in violation.warnings}
-    yield from describe_notices([notice for notice in result.list_notices() if notice.text not in shown])
+    shown = {notice for violation in result.violations for notice in violation.list_notices()}
+    yield from describe_notices([notice for notice in result.list_notices() if notice not in shown])
     if last is not None:
-        yield from advise_beyond_depth(last)
+        yield from (Fact("note", text, "warning") for text in last.notes)
     yield Fact("total", format_duration(result.seconds))
     yield from (Fact(title, text) for title, text in format_lost_paths(result))

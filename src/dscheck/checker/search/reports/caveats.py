@@ -1,35 +1,85 @@
-"""The warnings of a search: what makes its verdict weaker than it looks.
+"""The doubts about what a search has covered, and the notes on a result that is no pass.
 
-For example, a model may hold only because a wrong guard keeps an action from ever being enabled. Warnings do
-not change the verdict, except that `--strict` turns "holds" into "undecided" if there is one.
+For example, a model may hold only because a wrong guard keeps an action from ever being enabled. That is a
+doubt after a finished search. After one that a limit has cut short it is only a note, since the result is
+undecided anyway, and a longer search may enable the action.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
-from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.reports.headline import checks_nothing, format_range
-from dscheck.checker.search.search_outcome import SearchOutcome
-from dscheck.common.formatting import join_first, plural
-from dscheck.common.verdict import Verdict
+from dscheck.checker.search.search_outcome import NO_PROPERTY, SearchOutcome
+from dscheck.common.account import Doubt, name_doubt
+from dscheck.common.formatting import join_first
+from dscheck.common.option_names import format_option
+
+_BOUND_REMEDY: Final = (
+    "raise the @bound or, if it limits a counter or a log that grows forever, replace it by a @view"
+)
 
 
-def format_warnings(result: SearchOutcome) -> Iterator[str]:
-    """A violation is real however little else was tested, so it gets no warnings about coverage."""
-    if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
-        yield from _warn_of_walks(result)
-        yield from _warn_of_untested(result)
-        yield from result.mistakes
-        yield from _warn_of_liveness(result)
-        yield from _warn_of_variables(result)
-    else:
-        yield from result.mistakes
-    if result.stored_copies:
-        yield (
-            f"a copy of a node is stored in {join_first(result.stored_copies)}, where it is the node "
-            "itself and changes with it: store its values instead or, as a name, the node without a copy"
-        )
+def find_coverage_doubts(result: SearchOutcome) -> Iterator[Doubt]:
+    """A violation is real however little else was tested, so it has none."""
+    if result.finding is not None or not _may_pass(result):
+        return
+    if checks_nothing(result):
+        remedy = "mark one with @always, @sometimes or @eventually"
+        yield Doubt.of_vacuity("no property was checked", remedy, name=NO_PROPERTY)
+    elif result.walks and not result.transitions:
+        yield Doubt.of_vacuity("no walk took a step", name="no-step")
+    yield from find_property_doubts(result)
+    for name in result.never_enabled:
+        yield Doubt(_describe_never_enabled(result, name), name=name_doubt("never-enabled", name))
+    yield from _describe_stored_copies(result)
+
+
+def find_property_doubts(result: SearchOutcome) -> Iterator[Doubt]:
+    """Yield the doubts that each concern only one property."""
+    limit = format_option("depth") if result.stop == "depth" else "the @bound"
+    advice = f"raise {limit}" if result.is_partial else ""
+    create = Doubt.of_vacuity if result.is_vacuous else Doubt
+    for name, reason in result.vacuous:
+        # A limit may have cut the runs off before their first client operation.
+        remedy = advice if reason == NO_OPERATION else ""
+        remedy = remedy or "correct it, or choose parameters and limits that exercise it"
+        yield create(f"{name} is vacuous: {reason}", remedy, name=name_doubt("vacuous", name))
+    # The verdict up to a depth rests on the states within it, whatever walks have reached.
+    for name in result.unreached_by_search:
+        yield Doubt(_describe_unreached(result, name), advice, name=name_doubt("unreached", name))
+    for name, reason in result.undecided.items():
+        if result.stop == "depth":
+            reason = f"no violation up to depth {result.depth}, but a depth limit cannot decide {name}"
+            remedy = f"leave out {limit}, or select the others with {format_option('property')}"
+        else:
+            remedy = _BOUND_REMEDY
+        yield Doubt(reason, remedy, name=name_doubt("liveness", name))
+
+
+def list_notes(result: SearchOutcome) -> Iterator[str]:
+    """A search that may pass has none."""
+    if result.finding is not None or not _may_pass(result):
+        yield from map(str, _describe_stored_copies(result))
+    if result.finding is None and not _may_pass(result):
+        yield from (_describe_unreached(result, name) for name in result.unreached)
+        if result.never_enabled:
+            yield _describe_never_enabled(result, ", ".join(result.never_enabled))
+        if result.python_calls:  # before any method has run, each property seems vacuous
+            yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
+    if result.finding is None and result.walks is None:
+        if result.unchecked_liveness:
+            names = join_first(result.unchecked_liveness)
+            yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
+        if result.growing:
+            yield (
+                f"{join_first(result.growing)} kept growing and may be unbounded: "
+                "add a require(...) or a @bound, or pass --depth N"
+            )
+        if result.checkpoint_error and not result.is_finished:
+            yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
     if result.trace_unminimized and result.trace is None:
         yield "a violation exists, but the search stopped before finding its trace: raise the limits"
     elif result.trace_unminimized:
@@ -37,82 +87,27 @@ def format_warnings(result: SearchOutcome) -> Iterator[str]:
     # A resumed search that has no states yet was still loading its checkpoint.
     if result.checkpoint and not result.states and result.stop in ("time", "memory"):
         yield f"the limit was reached while loading {result.checkpoint}: allow more {result.stop}"
-    # dscheck itself may leave out properties. That matters only if nothing was found.
-    if (omission := result.request.omission) is not None and result.finding is None:
-        yield f"the verdict does not cover {omission.what}: {omission.remedy}"
-    if result.revision_note:
-        yield result.revision_note
-    if result.checkpoint_error:
-        yield f"the checkpoint {result.checkpoint} is out of date: {result.checkpoint_error}"
-    rests_on_audit = result.is_finished and result.finding is None
-    if not result.audit_is_complete and (rests_on_audit or result.request.audit == "all"):
-        yield f"the audit stopped early, after {plural(result.audited, 'run')}"
 
 
-def format_beyond_depth(result: SearchOutcome) -> str:
-    """Return the warning of a violation that walks have found beyond the depth; empty if there is none."""
-    if result.beyond_depth is None:
-        return ""
-    violation = result.beyond_depth.sentence()
-    return f"beyond depth {result.request.depth}, {violation}; --strict fails the check with that trace"
+def _may_pass(result: SearchOutcome) -> bool:
+    return result.is_finished or (result.has_all_walks and result.request.accept_walks)
 
 
-def _warn_of_walks(result: SearchOutcome) -> Iterator[str]:
-    if warning := format_beyond_depth(result):
-        yield warning
-    # A search of all states has covered whatever the walks would have.
-    if result.auto_walks is not None and result.auto_walks.is_error_suspect and result.stop != "exhausted":
-        yield f"deeper random walks were stopped: {result.auto_walks.error} (see --no-auto-walks)"
+def _describe_unreached(result: SearchOutcome, goal: str) -> str:
+    return f"the goal {goal} was not reached{format_range(result)}"
 
 
-def _warn_of_untested(result: SearchOutcome) -> Iterator[str]:
-    within = format_range(result)
-    # The verdict up to a depth rests on the states within it, whatever walks have reached.
-    missed = result.unreached_by_search if result.stop == "depth" else result.unreached
-    yield from (f"the goal {goal} was not reached{within}" for goal in missed)
-    if result.never_enabled:
-        verb = "enabled" if result.walks is None else "taken"
-        yield f"never {verb}{within}: {', '.join(result.never_enabled)}"
-    # Whether a property is vacuous is unknown if the search stopped before any method ran.
-    if result.python_calls or result.verdict is Verdict.HOLDS:
-        yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
-    if result.verdict is Verdict.HOLDS and checks_nothing(result):
-        yield "no property was checked: mark one with @always, @sometimes or @eventually"
+def _describe_never_enabled(result: SearchOutcome, actions: str) -> str:
+    return f"never {'enabled' if result.walks is None else 'taken'}{format_range(result)}: {actions}"
 
 
-def _warn_of_liveness(result: SearchOutcome) -> Iterator[str]:
-    if result.walks is not None:
-        if liveness := [name for name in result.unchecked_liveness if name not in result.safety_formulas]:
-            names = join_first(liveness)
-            yield f"liveness was checked only on walks that got stuck or repeated states: {names}"
-    elif result.unchecked_liveness:
-        names = join_first(result.unchecked_liveness)
-        yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
-    elif result.undecided_by_depth:
-        yield "liveness needs all states, and was not decided: leave out --depth"
-    elif result.is_partial and (liveness := _list_decided_liveness(result)):
-        yield f"{join_first(liveness)}: only runs within the explored states were checked"
-
-
-def _warn_of_variables(result: SearchOutcome) -> Iterator[str]:
-    if result.untested_durable:
-        yield (
-            "no node crashes, so durable(...) has no effect on "
-            f"{join_first(result.untested_durable)}: set a crash budget above 0"
+def _describe_stored_copies(result: SearchOutcome) -> Iterator[Doubt]:
+    for holder in result.stored_copies:
+        yield Doubt(
+            f"a copy of a node is stored in {holder}, where it is the node itself and changes with it",
+            "store its values instead or, as a name, the node without a copy",
+            name=name_doubt("stored-copy", holder),
         )
-    if result.growing:
-        yield (
-            f"{join_first(result.growing)} kept growing and may be unbounded: "
-            "add a require(...) or a @bound, or pass --depth N"
-        )
-
-
-def _list_decided_liveness(result: SearchOutcome) -> list[str]:
-    return [
-        checked.name
-        for checked in result.properties
-        if checked.kind in LIVENESS and checked.name not in (*result.undecided, *result.safety_formulas)
-    ]
 
 
 def _explain_unchecked(result: SearchOutcome) -> str:

@@ -1,7 +1,6 @@
 """The verdict of a search in one line, and the phrases for its scope.
 
 TwoPhaseCommit holds in all its 56 states
-Retry holds up to depth 6, but beyond that it violates few_retries, after 8 steps
 Likes violates every_like_counts, after 4 steps
 Raft is undecided: no violation in 1,000 states, then the state limit was reached
 """
@@ -11,7 +10,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import LIVENESS
-from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, format_size, join_first, plural
 from dscheck.common.limits import STOP_REASONS
@@ -24,29 +22,17 @@ _ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "seque
 
 
 def format_headline(result: SearchOutcome) -> str:
-    headline = _format_verdict(result)
-    if result.beyond_depth is None:
-        return headline
-    violation = _format_violation(result.beyond_depth, "it")
-    if result.verdict is Verdict.HOLDS:
-        return f"{headline}, but beyond that {violation}"
-    return f"{headline}; beyond depth {result.request.depth}, {violation}"
-
-
-def _format_verdict(result: SearchOutcome) -> str:
     match result.verdict:
         case Verdict.HOLDS if checks_nothing(result):
             return f"{result.model}: no property was checked{format_scope(result)}"
         case Verdict.HOLDS if result.undecided_by_depth:
-            return f"{result.model}: safety holds{format_scope(result)}{_format_exceptions(result)}"
+            return f"{result.model}: safety holds{format_scope(result)}"
         case Verdict.HOLDS:
-            return result.account.qualify(
-                f"{result.model} holds{format_scope(result)}{_format_exceptions(result)}"
-            )
+            return result.account.qualify(f"{result.model} holds{format_scope(result)}")
         case Verdict.UNDECIDED:
             return f"{result.model} is undecided: {explain_undecided(result)}"
         case _:
-            return _format_violation(result, result.model)
+            return _format_violation(result)
 
 
 def explain_undecided(result: SearchOutcome) -> str:
@@ -54,9 +40,6 @@ def explain_undecided(result: SearchOutcome) -> str:
         return f"{STOP_REASONS[result.stop]} before its setup finished"
     if result.pruned and not result.states:
         return "no initial state is within its bound"
-    if result.undecided_by_depth:
-        caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
-        return f"no violation up to depth {result.depth}, {caveat}"
     # If the only reason is an unchecked liveness property, the next case names it.
     if result.is_finished and (result.account.obstacle or not result.unchecked_liveness):
         return result.account.obstacle
@@ -71,8 +54,6 @@ def checks_nothing(result: SearchOutcome) -> bool:
 
 def format_scope(result: SearchOutcome) -> str:
     """Return the scope of the verdict "holds"."""
-    if result.stop == "depth" and result.beyond_depth is not None:  # that matters more than the frontier
-        return f" up to depth {result.depth}"
     if result.stop == "depth":
         frontier, verb = plural(result.frontier, "state"), "was" if result.frontier == 1 else "were"
         return f" up to depth {result.depth} ({frontier} at that depth {verb} not expanded)"
@@ -98,13 +79,6 @@ def format_range(result: SearchOutcome) -> str:
             return f" in any of {plural(result.states, 'state')}{under}{within}"
         case _:
             return " in the explored states"
-
-
-def _format_exceptions(result: SearchOutcome) -> str:
-    """Any other goal that a complete search misses is a violation, so here `unreached` has only advisory
-    ones."""
-    missed = result.unreached if result.stop == "exhausted" else ()
-    return format_exceptions((*result.failed_advisory, *missed))
 
 
 def _is_fully_checked(result: SearchOutcome) -> bool:
@@ -154,9 +128,8 @@ def _format_stop(result: SearchOutcome) -> str:
             return "then it was interrupted"
 
 
-def _format_violation(result: SearchOutcome, model: str) -> str:
-    """`model` is the subject of the sentence."""
-    finding = result.finding
+def _format_violation(result: SearchOutcome) -> str:
+    model, finding = result.model, result.finding
     assert finding is not None
     steps = len(result.trace.steps) if result.trace is not None else 0
     after = f"after {plural(steps, 'step')}" if steps else "at the start"
@@ -205,14 +178,6 @@ def describe_violation(result: SearchOutcome) -> str:
         return f"{_format_lasso(result)}{under}"
     after = f"after {plural(len(trace.steps), 'step')}" if trace.steps else "at the start"
     return f"raises {finding.failure.kind} {after}" if finding.failure else f"{after}{under}"
-
-
-def describe_later_violation(result: SearchOutcome, name: str) -> str:
-    """Return "but fails after 8 steps" if walks have violated this property beyond the depth, or else ""."""
-    deeper = result.beyond_depth
-    if deeper is None or deeper.finding is None or deeper.finding.name != name:
-        return ""
-    return f"but fails {describe_violation(deeper)}"
 
 
 def _format_property(finding: Finding) -> str:

@@ -6,12 +6,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.search.property_verdicts import PropertyVerdict
-from dscheck.checker.search.reports.caveats import format_beyond_depth
-from dscheck.checker.search.reports.headline import describe_later_violation
-from dscheck.checker.search.reports.summary import advise_beyond_depth
 from dscheck.common.files import make_relative
 from dscheck.common.report.junit import list_case_facts, render_suite
-from dscheck.common.report.tree import Check, Fact
+from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -27,8 +24,7 @@ def render_junit(result: Result) -> str:
 
     With `keep_going`, a property or a step that has raised an exception is an error of its own case.
     """
-    cases = [_add_later_violation(result, case) for case in _list_test_cases(result)]
-    cases.append(_build_search_case(result))
+    cases = [*_list_test_cases(result), _build_search_case(result)]
     return render_suite(result.report(), cases, result.model, result.seconds)
 
 
@@ -41,14 +37,6 @@ def _list_test_cases(result: Result) -> Iterator[Check]:
         yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
     if result.request.deadlock:
         yield Check("deadlock", _find_problem(result, "deadlock"))
-
-
-def _add_later_violation(result: Result, case: Check) -> Check:
-    """Repeat the warning of a violation beyond the depth in the case of its property."""
-    last = result if result.remainder is None else result.remainder
-    if not describe_later_violation(last, case.name):
-        return case
-    return case._replace(facts=[Fact.warning(format_beyond_depth(last))])
 
 
 def _build_case(result: Result, entry: PropertyVerdict) -> Check:
@@ -73,7 +61,7 @@ def _build_search_case(result: Result) -> Check:
         message = result.unfinished
     else:
         message = result.sentence() if result.verdict in (Verdict.UNDECIDED, Verdict.INVALID) else ""
-    facts = [*list_case_facts(result, result.total_account.describe()), *advise_beyond_depth(last)]
+    facts = list_case_facts(result, result.total_account.describe())
     return Check("search", ("error", message) if message else None, facts)
 
 
@@ -93,8 +81,7 @@ def _is_decided(result: Result, name: str) -> bool:
     """Return whether a property that is not violated was checked in full."""
     if _is_reached(result, name):
         return True
-    # A vacuous property counts as undecided only if the result has doubts.
-    is_untested = bool(result.account.doubts) and name in dict(result.vacuous)
+    is_untested = name in dict(result.vacuous)
     is_open = is_untested or name in (*result.unreached, *result.unchecked_liveness, *result.undecided)
     return result.is_finished and result.states > 0 and not is_open
 

@@ -9,7 +9,6 @@ import json
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
-from dscheck.checker.search.reports.caveats import format_beyond_depth
 from dscheck.checker.traces.finding import Location
 from dscheck.checker.traces.terminal import list_facts, list_folds
 from dscheck.common.files import make_relative
@@ -49,16 +48,12 @@ def render_sarif(result: Result) -> str:
 
 
 def _build_notice_entry(result: Result, notice: Notice) -> dict[str, Any]:
-    """A notice is at the line of its property, if it has one. A violation beyond the depth has its steps."""
-    last = result if result.remainder is None else result.remainder
-    message = {"text": str(notice)}
-    if last.beyond_depth is not None and notice.text == format_beyond_depth(last):
-        return _build_violation_entry(last.beyond_depth) | {"level": "warning", "message": message}
+    """A notice is at the line of its property, if it has one."""
     places = {checked.name: Location(checked.file, checked.line) for checked in result.properties}
     return {
         "ruleId": notice.part or notice.kind,
         "level": "note" if notice.part and result.verdict is not Verdict.UNDECIDED else "warning",
-        "message": message,
+        "message": {"text": str(notice)},
         "locations": [{"physicalLocation": _locate(result, places.get(notice.part))}],
     }
 

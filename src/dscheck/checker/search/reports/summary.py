@@ -18,14 +18,13 @@ from dscheck.checker.search.diagnostics.properties import CheckedProperty
 from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.reports.headline import (
     checks_nothing,
-    describe_later_violation,
     format_range,
     format_scope,
     format_states,
 )
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.formatting import format_duration, plural
-from dscheck.common.report.tree import Fact, Row
+from dscheck.common.report.tree import Row
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 
@@ -34,7 +33,7 @@ def format_summary(result: SearchOutcome, *, verbose: bool) -> Iterator[tuple[st
     yield from _format_covered(result)
     if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
         yield "checked", ", ".join(checked)
-    if result.verdict is Verdict.HOLDS and checks_nothing(result) and result.terminal_states:
+    if result.is_finished and checks_nothing(result) and result.terminal_states:
         states = plural(result.terminal_states, "state")
         yield "terminal", f"{states} with no enabled step; --deadlock shows a run to the nearest"
     if result.stuck:
@@ -99,18 +98,18 @@ def _is_cut_short(result: SearchOutcome) -> bool:
 
 def _format_auto_walks(result: SearchOutcome) -> Iterator[tuple[str, str]]:
     stats = result.auto_walks
-    if stats is None or result.stop == "exhausted" or result.beyond_depth is not None:
+    if stats is None or result.stop == "exhausted":
         return
     walks = f"{plural(stats.walks, 'random walk')} of up to {plural(stats.depth, 'step')}"
     if stats.has_found_trace and _is_beyond_depth(result):
-        yield "walked", f"{walks} found this trace; --strict counts it, although it is longer than --depth"
+        yield "walked", f"{walks} found this trace, which is longer than --depth"
     elif stats.has_found_trace:
         yield (
             "walked",
             f"{walks} found this trace; a shorter one may exist (see --no-auto-walks)",
         )
     elif stats.error:
-        if not stats.is_error_suspect:  # otherwise it is a warning
+        if not stats.is_error_suspect:  # otherwise it is a doubt
             yield "walked", f"deeper random walks were stopped: {stats.error}"
     elif stats.walks:
         yield "walked", f"{walks} found no violation"
@@ -119,11 +118,6 @@ def _format_auto_walks(result: SearchOutcome) -> Iterator[tuple[str, str]]:
 def _is_beyond_depth(result: SearchOutcome) -> bool:
     depth, trace = result.request.depth, result.trace
     return depth is not None and trace is not None and len(trace.steps) > depth
-
-
-def advise_beyond_depth(result: SearchOutcome) -> Iterator[Fact]:
-    if (deeper := result.beyond_depth) is not None:
-        yield Fact("next", f"to see that run: {deeper.invocation}", "note")
 
 
 def _format_skipped(result: SearchOutcome) -> Iterator[tuple[str, str]]:
@@ -207,7 +201,7 @@ def _format_acceptance(result: SearchOutcome) -> str:
         return "yes: the walks found no violation, which proves nothing about other runs"
     if result.stop not in ("walks", "time"):
         return "no: the walks ended early"
-    return f"no: {result.account.obstacle or 'the walks tested nothing'}"
+    return f"no: {result.account.obstacle}"
 
 
 def describe_property(result: SearchOutcome, checked: CheckedProperty) -> Row:
@@ -220,8 +214,6 @@ def describe_property(result: SearchOutcome, checked: CheckedProperty) -> Row:
         status, role = f"vacuous: {reason}", "warning"
     elif result.verdict is not Verdict.HOLDS or checked.name in result.undecided:
         status, role = "undecided", "warning"
-    elif later := describe_later_violation(result, checked.name):
-        status, role = f"holds up to depth {result.depth}, {later}", "warning"
     elif result.stop == "depth":
         status, role = f"holds up to depth {result.depth}", "good"
     else:

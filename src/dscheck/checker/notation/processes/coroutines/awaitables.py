@@ -37,6 +37,7 @@ from dscheck.checker.notation.processes.generators import (
 )
 from dscheck.checker.notation.processes.positions import Nested, Running, is_shown
 from dscheck.checker.notation.run import current_run
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 from dscheck.common.user_frames import SERVICES
@@ -172,11 +173,12 @@ def adopt(result: Any) -> Any:
     adopted = _make_storable(result)
     cls: Any = type(result)
     if cls in (CoroutineType, GeneratorType):
-        place = format_frame(sys._getframe(1))
-        warning = f"{place}: this call of {result.__name__} never runs; write `await` before it"
-        current_turn.get().unstarted[result if adopted is result else weakref.ref(adopted)] = warning
-    elif warning := describe_finalizer(cls):
-        current_turn.get().warn(warning)
+        frame = sys._getframe(1)
+        reason = f"{format_frame(frame)}: this call of {result.__name__} never runs"
+        doubt = Doubt(reason, "write `await` before it", name=name_doubt("never-runs", frame.f_code.co_name))
+        current_turn.get().unstarted[result if adopted is result else weakref.ref(adopted)] = doubt
+    elif finalizer := describe_finalizer(cls):
+        current_turn.get().processes.doubts.add(finalizer)
     return adopted
 
 
@@ -274,19 +276,20 @@ def end_async_loop(iterator: Any) -> None:
 def check_traceback(traceback: object) -> object:
     """Translated code passes each `error.__traceback__` that it tests."""
     if traceback is None:
-        _warn_of_attribute(sys._getframe(1), "__traceback__, which an exception loses at a pause")
+        _note_attribute(sys._getframe(1), "__traceback__", "which an exception loses at a pause")
     return traceback
 
 
 def check_chained(context: object) -> object:
     """Likewise for `__context__`. Translated code raises an exception again, which may replace that."""
-    _warn_of_attribute(sys._getframe(1), "__context__, which may differ from Python's in nested handlers")
+    _note_attribute(sys._getframe(1), "__context__", "which may differ from Python's in nested handlers")
     return context
 
 
-def _warn_of_attribute(caller: FrameType, text: str) -> None:
+def _note_attribute(caller: FrameType, name: str, problem: str) -> None:
     if is_shown(caller.f_globals):
-        current_turn.get().warn(f"{format_frame(caller)} reads {text}; test its class or its __cause__")
+        reason = f"{format_frame(caller)} reads {name}, {problem}; test its class or its __cause__"
+        current_turn.get().note_difference(name, reason)
 
 
 RUNTIME: Final[dict[str, object]] = {

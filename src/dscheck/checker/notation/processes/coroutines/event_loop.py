@@ -65,9 +65,10 @@ class Tasks(Nested):
     def add_task(self, copyable: Copyable) -> Task:
         turn = current_turn.get()
         for name in turn.list_set_variables():
-            turn.warn(
+            turn.note_difference(
+                "context-variables",
                 f"a new task does not inherit the context variable {name!r}, as it would in asyncio; pass "
-                "the value as an argument"
+                "the value as an argument",
             )
         used = {task.number for task in self.tasks}
         task = Task(next(number for number in count(1) if number not in used), copyable)
@@ -118,10 +119,9 @@ class Tasks(Nested):
                 _pause(task, (reference, frame), value)
                 _note_reader(turn, frame)
         turn.processes.left_sites.add(site)
-        warnings = [warning for call, warning in turn.unstarted.items() if _is_dropped(call)]
-        warnings += filter(None, map(describe_finalizer, tuple(model.layout.singletons.classes)))
-        for warning in warnings:
-            turn.warn(warning)
+        doubts = turn.processes.doubts
+        doubts.update(doubt for call, doubt in turn.unstarted.items() if _is_dropped(call))
+        doubts.update(filter(None, map(describe_finalizer, tuple(model.layout.singletons.classes))))
 
     def remove_finished(self) -> None:
         self.tasks = tuple(task for task in self.tasks if not task.done())

@@ -18,6 +18,7 @@ from dscheck.checker.notation.processes.blocks import has_cleanup
 from dscheck.checker.notation.processes.coroutines.turn import current_turn
 from dscheck.checker.notation.processes.generators import Copyable, find_code, find_function
 from dscheck.checker.notation.source import format_line
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.syntax import find_definition
 
 _WITHOUT_EFFECT: Final = frozenset(
@@ -31,18 +32,19 @@ _PROBLEM: Final = "is not modelled, so its effects may be missed; release the ob
 
 
 @lru_cache(maxsize=1024)
-def describe_finalizer(cls: type) -> str:
-    """Return a warning if freeing an instance may have an effect; otherwise an empty string."""
+def describe_finalizer(cls: type) -> Doubt | None:
+    """Return a doubt if freeing an instance may have an effect."""
     if cls is weakref.finalize:
-        return f"weakref.finalize {_PROBLEM}"
+        return Doubt(f"weakref.finalize {_PROBLEM}", name=name_doubt("finalizer", "weakref"))
     method = getattr(cls, "__del__", None)
     if not isfunction(method):
-        return ""
+        return None
     code = method.__code__
     definition, _ = find_definition(code) or (None, "")
     if definition is not None and not any(map(_may_have_effect, ast.walk(definition))):
-        return ""
-    return f"{method.__qualname__} ({format_line(code.co_filename, code.co_firstlineno)}) {_PROBLEM}"
+        return None
+    reason = f"{method.__qualname__} ({format_line(code.co_filename, code.co_firstlineno)}) {_PROBLEM}"
+    return Doubt(reason, name=name_doubt("finalizer", cls.__name__))
 
 
 def _may_have_effect(node: ast.AST) -> bool:
@@ -58,9 +60,12 @@ def check_loop(generator: Copyable) -> None:
     """Translated code calls this when a `for` loop with a pause begins."""
     reference, frame = generator
     for code in filter(_has_cleanup, [find_code(find_function(reference)), *_list_generators(frame)]):
-        current_turn.get().warn(
+        reason = (
             f"{code.co_name} ({format_line(code.co_filename, code.co_firstlineno)}) has a `finally` or "
             "`with` that is skipped if a loop with `await` ends early; define it with `async def`"
+        )
+        current_turn.get().processes.doubts.add(
+            Doubt(reason, name=name_doubt("skipped-cleanup", code.co_name))
         )
 
 

@@ -288,7 +288,10 @@ class Task(Future):
 
     def get_name(self) -> str:
         if turn := current_turn.get(None):
-            turn.warn("Task.get_name gives other names than in asyncio, and reuses them; use it only in logs")
+            turn.note_difference(
+                "Task.get_name",
+                "Task.get_name gives other names than in asyncio, and reuses them; use it only in logs",
+            )
         return self.label
 
     def set_result(self, result: object) -> None:

@@ -147,7 +147,9 @@ class _Loop(ComparedByIdentity):
     def __setattr__(self, name: str, value: object) -> None:
         if name != "slow_callback_duration" and (turn := current_turn.get(None)):
             turn.processes.loop_attributes[name] = value
-            turn.warn(f"a process sets loop.{name}, which no state can hold; keep it in a variable")
+            turn.note_difference(
+                f"loop.{name}", f"a process sets loop.{name}, which no state can hold; keep it in a variable"
+            )
 
 
 _LOOP: Final[Any] = _Loop()
@@ -189,7 +191,7 @@ class _OtherProcesses:
             caller = next(frame for frame in _list_callers() if not is_of_asyncio(frame))
             if not _ACTING_ON_TASKS.isdisjoint(used_names(caller.f_code)):
                 raise ModelError(message)
-            turn.warn(message)  # they may only be logged
+            turn.note_difference("all_tasks", message)  # they may only be logged
         return True
 
 
@@ -211,7 +213,9 @@ def _get_from_real_loop(loop: object, name: str) -> Any:
     attribute = object.__getattribute__(loop, name)
     if name.startswith("_") or (turn := current_turn.get(None)) is None or not (place := _locate_use(turn)):
         return attribute
-    turn.warn(f"{place} uses a real event loop, which no search runs; write asyncio.get_running_loop()")
+    turn.note_difference(
+        "real-loop", f"{place} uses a real event loop, which no search runs; write asyncio.get_running_loop()"
+    )
 
     def schedule(*arguments: object, **options: object) -> object:
         if _may_reach_state(arguments):

@@ -11,6 +11,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from dscheck.checker.notation.source import format_line
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -38,13 +39,14 @@ class CurrentTurn:
     task: Task
     context: Context = field(default_factory=copy_context)
     """The context variables as the turn found them."""
-    unstarted: dict[Any, str] = field(default_factory=dict)
-    """A warning for each new generator, and for a weak reference to each new coroutine until it starts."""
+    unstarted: dict[Any, Doubt] = field(default_factory=dict)
+    """A doubt for each new generator, and for a weak reference to each new coroutine until it starts."""
     ending: dict[Gathering, bool] = field(default_factory=dict)
     """The gathers that are ending throughout this turn, each with whether the task has seen that."""
 
-    def warn(self, warning: str) -> None:
-        self.processes.warnings.add(warning)
+    def note_difference(self, subject: str, reason: str) -> None:
+        """Add the doubt `not-modelled:subject`: the code uses something that may differ from asyncio's."""
+        self.processes.doubts.add(Doubt(reason, name=name_doubt("not-modelled", subject)))
 
     def list_set_variables(self) -> list[str]:
         """Return the names of the context variables that the turn has set so far."""
