@@ -150,8 +150,7 @@ class MutationReport(Outcome):
                 parts.append(f"{count:,} {for_one if count == 1 else for_many}")
         if self.unchecked:
             parts.append(f"{self.unchecked:,} not checked")
-        tally = f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
-        return tally
+        return f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
 
     def _list_undecided_parts(self) -> Iterator[Notice]:
         yield from (notice for notice in self.original.list_notices() if notice.part)

@@ -69,7 +69,7 @@ def describe_model(model: Model) -> Account:
         left_out=tuple(find_revision_omissions(model)),
         assumptions=assumptions,
         untested=(Doubt(revision, name="former-revision"),) if revision and is_fallback else (),
-        accepted=model.accepted_doubts,
+        declared=model.accepted_doubts,
     )
 
 

@@ -138,8 +138,7 @@ def prove(
     def run() -> Proof:
         return run_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
 
-    proof = raise_if_interrupted(run) if raise_on_interrupt else run()
-    return proof
+    return raise_if_interrupted(run) if raise_on_interrupt else run()
 
 
 class _Prover:
