@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import shutil
 import sys
 from contextlib import chdir
@@ -22,6 +23,10 @@ _CONVERSIONS = {
     "nil": ("awdit",),
     "queue": ("limo", "polylin"),
 }
+_CRASH = (
+    "crash --folder data --check 'test $(cat saved) = old -o $(cat saved) = new' --fault kill --workers 1"
+)
+_SAVE = "sh -c 'echo new > draft; mv draft saved'"
 _COMMANDS = [
     *(
         f"convert {{inputs}}/{name}.jsonl history-{name}.{format} --to {format} --lossy"
@@ -58,6 +63,10 @@ _COMMANDS = [
     "--into simulated-servers",
     "record {inputs}/application.py --simulate --fault kill:desk --for 1s --runs 5 --workers 1 "
     "--into simulated-application",
+    f"{_CRASH} --json crash.json -- {_SAVE}",
+    f"{_CRASH} --points 1 --checkpoint interrupted-crash -- {_SAVE}",
+    "record {inputs}/register_system.py --simulate --for 1s --runs 1 --workers 1 "
+    "--checkpoint interrupted-servers",
     "explore {inputs}/processes.py:Races --keep-going --json violations-processes.json",
     "explore {inputs}/processes.py:Total --states 100 --every 0.000001 --checkpoint checkpoint-processes",
     "explore {inputs}/with_services.py:LostDeposit --json result-services-postgres.json",
@@ -103,8 +112,9 @@ def write(folder: Path) -> None:
         model = model.partition("\n\nclass Flickers")[0].replace(" eventually,", "")
     (folder / "lamp.py").write_text(model, "utf-8")
     with chdir(folder):
+        _create_data_folder()
         for command in _COMMANDS:
-            done = run(*(word.format(inputs=INPUTS) for word in command.split()))
+            done = _run_command(command)
             if done.exit_code not in (0, 1, 3) and "Raises" not in command:
                 print(f"exit code {done.exit_code}: {command}")
         if "Stepper" in dscheck.__all__:
@@ -115,19 +125,30 @@ def write(folder: Path) -> None:
     for name in _SOURCES.values():
         shutil.copy(INPUTS / name, folder)
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
+    shutil.rmtree(folder / "data")
     for file in (*folder.rglob("*.json"), *folder.rglob("*.html")):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
         text = text.replace(sys.prefix, "venv").replace(sys.base_prefix, "/usr")
         text = re.sub(r'("/etc/\w+": "[^"]*?\\n)[^"]*', r"\1", text)  # one line of a table, such as the users
         text = re.sub(r"/\S*…\S*/(?=lamp_adapter)", "", text)  # a long command is shortened
-        file.write_text(
-            text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), "."), "utf-8"
-        )
+        text = text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), ".")
+        file.write_text(text.replace(f"{INPUTS.parents[2]}/", ""), "utf-8")
+
+
+def _create_data_folder() -> None:
+    """Create the folder of the crash tests."""
+    Path("data").mkdir()
+    Path("data/saved").write_text("old\n", "utf-8")
+
+
+def _run_command(command: str) -> Any:
+    return run(*(word.format(inputs=INPUTS) for word in shlex.split(command)))
 
 
 def answers(folder: Path) -> dict[str, Any]:
-    """The answer for each stored file or folder."""
-    return {path.name: answer(path) for path in sorted(folder.iterdir()) if path.suffix != ".py"}
+    """The answer for each stored file or folder. A release resumes its own fault tests only in place."""
+    paths = (path for path in sorted(folder.iterdir()) if not path.name.startswith("interrupted"))
+    return {path.name: answer(path) for path in paths if path.suffix != ".py"}
 
 
 def answer(path: Path, *, audits: bool = True) -> Any:
@@ -180,13 +201,25 @@ def answer(path: Path, *, audits: bool = True) -> Any:
             case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation" | "table":
                 # Nothing reads these, but their command may replace them.
                 shutil.copy(path.with_name("history-register.jsonl"), ".")
-                command = next(command for command in _COMMANDS if path.name in command.split())
-                done = run(*(word.format(inputs=INPUTS) for word in command.split()))
+                return _repeat_command(path)
+            case "crash":
+                _create_data_folder()
+                return _repeat_command(path)
+            case "interrupted":
+                _create_data_folder()
+                more = ("--points", 100) if "crash" in path.name else ("--runs", 2)
+                done = run("resume", path.name, *more)
+                print(done.output, file=sys.stderr)
                 return {"exit_code": done.exit_code}
             case "proof":
                 return {"exit_code": _json("prove", "./lamp.py:Lamp")["exit_code"]}
             case _:
                 return _verdicts(_json("verify", path.with_name("history-register.jsonl")))
+
+
+def _repeat_command(path: Path) -> dict[str, Any]:
+    command = next(command for command in _COMMANDS if path.name in command.split())
+    return {"exit_code": _run_command(command).exit_code}
 
 
 def _choose_model_file(name: str) -> str:

@@ -26,6 +26,7 @@ LATEST_REVISION = {
     "5d55dcdb": 2,
     "b97c86de": 2,
     "ff8ef5e7d": 2,
+    "09ee6a74c": 2,
 }
 RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
 

@@ -24,10 +24,20 @@ ANSWERS = {
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
-    if Path(name).name.startswith(("simulated", "simulation")):
+    if Path(name).name.startswith(("simulated", "simulation", "crash")):
         request.getfixturevalue("needs_supervisor")
     audits = request.config.getoption("thorough") or "containers" not in name
     assert answer(RELEASES / name, audits=audits) == ANSWERS[name]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("needs_supervisor")
+@pytest.mark.parametrize(
+    "folder", sorted(RELEASES.glob("*/files/interrupted-*")), ids=lambda path: str(path.relative_to(RELEASES))
+)
+def test_a_later_release_starts_an_interrupted_fault_test_again(folder, monkeypatch):
+    monkeypatch.setattr("dscheck.common.version._VERSION", "later")
+    assert answer(folder) == {"exit_code": 0}
 
 
 @pytest.fixture(scope="module")  # so that it precedes the fixtures of a test, as earlier tests do
