@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import restore
 from dscheck.common.stored import RECORDING_PLAN, StoredFileError
 from dscheck.harness.plan import PLAN_FILE, FaultStep, Plan
 from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place
@@ -115,7 +116,7 @@ def read_plan(path: Path, system: str = "") -> SavedPlan:
         raise StoredFileError(
             f"{path} has no {PLAN_FILE}: a run of an earlier release saved none, so record again"
         )
-    stored = RECORDING_PLAN.read(file, _SHAPE, _FIX)
+    stored = restore(RECORDING_PLAN.read(file, _SHAPE, _FIX), file)
     try:
         plan = Plan.from_json(stored["plan"])
     except StoredFileError as error:

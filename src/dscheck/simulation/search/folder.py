@@ -8,6 +8,8 @@ lin-kv-17/
     n0.log           a node's standard error
     n0/              the files that it left
     page.html        the report, with a sequence diagram
+
+Secrets are masked in all of them. A replay takes those of the plan from the environment.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.files import check_writable, create_folder
 from dscheck.common.formatting import join_first
 from dscheck.common.options import OptionError
+from dscheck.common.redaction import blank, mask, mask_json, mask_variables, restore
 from dscheck.common.stored import PLAN, StoredFileError
 from dscheck.common.text import escape_unprintable
 from dscheck.harness.plan import PLAN_FILE, Plan
@@ -128,8 +131,8 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         **PLAN.header(),
         "workload": setup.workload.source,
         "command": setup.program.command,
-        "environment": setup.program.environment,
-        "variables": setup.variables,
+        "environment": mask_variables(setup.program.environment),
+        "variables": mask_variables(setup.variables),
         **setup.list_further_fields(run),
         **describe_place(folder, setup.relocation.working_folder),
         "consistency": setup.consistency,
@@ -141,8 +144,9 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
     }
     # The plan has the paths that the nodes saw, since the run may depend on them.
     aliases = {json.dumps(path)[1:-1]: json.dumps(alias)[1:-1] for path, alias in setup.aliases.items()}
-    (folder / PLAN_FILE).write_text(replace_paths(json.dumps(stored, indent=1), aliases) + "\n", "utf-8")
-    (folder / "history.jsonl").write_bytes(run.history)
+    text = replace_paths(json.dumps(stored, indent=1), aliases)
+    (folder / PLAN_FILE).write_text(mask_json(text) + "\n", "utf-8")
+    (folder / "history.jsonl").write_bytes(mask_json(run.history))
     HostFiles.of(run, setup.aliases).write(folder)
     _write_output(folder, run)
 
@@ -151,7 +155,7 @@ def _write_output(folder: Path, run: Run | FailedStart) -> None:
     with (folder / "messages.jsonl").open("wb") as file:
         file.writelines(map(Message.to_json_line, run.messages))
     for node, log in run.logs.items():
-        (folder / f"{node}.log").write_bytes(log)
+        (folder / f"{node}.log").write_bytes(mask(log))
 
 
 def _write_files(folder: Path, run: Run | FailedStart) -> dict[str, str]:
@@ -163,7 +167,7 @@ def _write_files(folder: Path, run: Run | FailedStart) -> dict[str, str]:
             try:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 with path.open("xb") as file:  # two names may be one file here, as when case is ignored
-                    file.write(data)
+                    file.write(blank(data))
             except OSError as error:
                 reasons[f"{node}/{name}"] = str(error.strerror)
     return reasons
@@ -180,7 +184,7 @@ def read_run(folder: Path) -> SavedRun:
     file = folder / PLAN_FILE
     if not file.is_file():
         raise StoredFileError(f"{folder} has no {PLAN_FILE}: name a folder that `dscheck simulate` saved")
-    stored = PLAN.read(file, _SHAPE, _FIX)
+    stored = restore(PLAN.read(file, _SHAPE, _FIX), file)
     try:
         settings, plan = Settings.from_json(stored["settings"]), Plan.from_json(stored["plan"])
         plan.validate(settings)
@@ -192,8 +196,9 @@ def read_run(folder: Path) -> SavedRun:
     if "system" in stored:  # a run of `record --simulate`
         from dscheck.simulation.servers.setup import SERVERS_SHAPE, ServerSetup  # the systems load slowly
 
+        PLAN.validate(stored, file, SERVERS_SHAPE, _FIX)
         try:
-            servers = ServerSetup.from_json(PLAN.read(file, {**_SHAPE, **SERVERS_SHAPE}, _FIX), settings)
+            servers = ServerSetup.from_json(stored, settings)
         except OptionError as error:
             raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
         return SavedRun(servers, plan, stored["anomalies"], stored["digest"], place, HostFiles.read(folder))
