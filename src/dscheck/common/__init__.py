@@ -12,7 +12,8 @@
     errors.py            dscheck's exceptions, and those that user code raises
     user_frames.py       the user's line in a traceback
     profile_hooks.py     observes calls, also while a profiler runs
-    redaction.py         masks passwords
+    redaction.py         masks secrets in all that is saved or printed
+    secret_values.py     decides what is a secret
     spelling.py          tolerant matching of names, and suggestions
     options.py           declares options on the fields of a request
     shared_options.py    the options that several commands have

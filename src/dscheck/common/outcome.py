@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Self
 
 from dscheck.common.account import Account
 from dscheck.common.notices import Notice, describe_notices
+from dscheck.common.redaction import mask
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Fact, Report
 from dscheck.common.text import Line, escape_lines, join_lines
@@ -24,7 +25,7 @@ class CheckFailed(AssertionError):  # noqa: N818 - it names a finding
     """Raised by `check()` when the verdict is not "holds"; the result is in `outcome`."""
 
     def __init__(self, outcome: Outcome, text: str = "") -> None:
-        super().__init__(text or str(outcome))
+        super().__init__(mask(text) or str(outcome))
         self.outcome = outcome
 
 
@@ -99,7 +100,7 @@ class Outcome(ABC):
         return self.verdict is Verdict.HOLDS
 
     def __repr__(self) -> str:
-        return f"<{self.sentence()}>"
+        return f"<{mask(self.sentence())}>"
 
     def __str__(self) -> str:
         return join_lines(self.lines())

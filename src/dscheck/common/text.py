@@ -16,6 +16,8 @@ from collections.abc import Iterable
 from textwrap import wrap
 from typing import Final, NamedTuple
 
+from dscheck.common.redaction import mask
+
 _FIRST_COLUMN: Final = re.compile(r" *\S+(?: \S+)*(?<![.:;?!])  +(?=\S)")
 """Matches the first column of a table row, and the gap of two or more spaces after it. A gap after
 punctuation is taken to separate sentences instead."""
@@ -62,7 +64,7 @@ def wrap_words(text: str, width: int, indent: str = "") -> list[str]:
     ['the lease', '  has', '  expired']
     """
     return wrap(
-        text,
+        mask(text),  # a secret that is split could not be found later
         width,
         subsequent_indent=indent,
         expand_tabs=False,
@@ -122,4 +124,4 @@ class Line(_Line):
 
 
 def join_lines(lines: Iterable[Line]) -> str:
-    return "\n".join(line.text for line in lines)
+    return mask("\n".join(line.text for line in lines))

@@ -14,10 +14,12 @@ from collections.abc import Generator
 from contextlib import ExitStack
 from inspect import getattr_static
 from pathlib import Path
+from traceback import walk_tb
 from typing import Any
 
 import pytest
 
+from dscheck.common.redaction import mask
 from dscheck.testing.open_databases import call_once_open
 from dscheck.testing.summaries import collect_summaries
 
@@ -82,7 +84,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any]:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     result = yield
     summary = getattr(getattr(item, "function", None), "dscheck_summary", None)
-    summaries = [summary] if isinstance(summary, str) else []
+    summaries = [mask(summary)] if isinstance(summary, str) else []
     summaries += getattr(item, _COLLECTED, ())
     if summaries and call.when == "call" and not call.excinfo:
         # pytest-xdist sends the attributes of a report to the main process
@@ -99,6 +101,20 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         page.parent.mkdir(parents=True, exist_ok=True)
         page.write_text(outcome.to_html(), "utf-8")
         result.get_result().sections.append(("dscheck", f"page written to {page}"))
+    if call.excinfo and (summaries or details or _has_frame_of_dscheck(call.excinfo)):
+        _mask_report(result.get_result())
+
+
+def _has_frame_of_dscheck(excinfo: pytest.ExceptionInfo[BaseException]) -> bool:
+    modules = (str(frame.f_globals.get("__name__")) for frame, _ in walk_tb(excinfo.tb))
+    return any(module.startswith("dscheck.") for module in modules)
+
+
+def _mask_report(report: Any) -> None:
+    """Mask what pytest adds to a failure: chained errors, the arguments of frames, and captured output."""
+    report.sections[:] = [(title, mask(text)) for title, text in report.sections]
+    if report.failed and (masked := mask(report.longreprtext)) != report.longreprtext:
+        report.longrepr = masked
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import mask
 from dscheck.common.text import escape_lines
 from dscheck.common.verdict import Verdict
 
@@ -20,10 +21,11 @@ _collectors: list[list[str]] = []
 
 def report_summary(text: str) -> None:
     """Hand a text to the pytest plugin during a test; otherwise print it to standard error."""
+    text = escape_lines(mask(text))
     if _collectors:
-        _collectors[-1].append(escape_lines(text))
+        _collectors[-1].append(text)
     else:
-        print(escape_lines(text), file=sys.stderr)
+        print(text, file=sys.stderr)
 
 
 @contextmanager

@@ -20,6 +20,7 @@ from dscheck.cli.options.sections import ARGUMENTS, SectionedOption
 from dscheck.common.checkpoints import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write
+from dscheck.common.redaction import mask_json, restore
 from dscheck.common.stored import COMMAND
 
 _COMMAND_FILE: Final = "command.json"
@@ -61,7 +62,7 @@ def store_command(ctx: click.Context, folder: Path | None) -> Iterator[None]:
         folder.mkdir(parents=True, exist_ok=True)
         was_used = any(folder.iterdir())
         with atomic_write(file) as temporary:
-            temporary.write_text(json.dumps(command, indent=2), "utf-8")
+            temporary.write_text(mask_json(json.dumps(command, indent=2)), "utf-8")
     try:
         yield
     except DscheckError:
@@ -135,4 +136,5 @@ def read_command(folder: Path) -> StoredCommand | None:
     stored = read_checkpoint_file(folder / _COMMAND_FILE, COMMAND, shape)
     if stored is None:
         return None
+    stored = restore(stored, folder / _COMMAND_FILE)
     return StoredCommand(stored.get("command", "explore"), stored["arguments"], Path(stored["folder"]))

@@ -11,6 +11,7 @@ from typing import Any, Final, TextIO
 import click
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import mask
 from dscheck.common.text import Line
 
 _STYLES: Final[dict[str, dict[str, Any]]] = {
@@ -65,13 +66,13 @@ def _get_width(stream: TextIO) -> int:
 
 
 def write_stream(text: str | bytes, *, err: bool = False) -> None:
-    """Write to standard output or standard error.
+    """Write to standard output or standard error. Secrets are masked in a text, while bytes stay as they are.
 
     Raises DscheckError if standard output fails, because the verdict was then not delivered. A broken pipe
     (as with `head`) is ignored.
     """
     try:
-        click.echo(text, nl=False, err=err)
+        click.echo(mask(text) if isinstance(text, str) else text, nl=False, err=err)
     except OSError as error:
         silence(sys.stderr if err else sys.stdout)
         if not err and not isinstance(error, BrokenPipeError):

@@ -19,6 +19,7 @@ from dscheck.cli.output.console import write_stream
 from dscheck.cli.output.signatures import find_writer, may_be_own_output
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write, check_writable, is_stream
+from dscheck.common.redaction import mask
 from dscheck.common.text import escape_lines
 
 STDOUT: Final = Path("-")
@@ -127,8 +128,8 @@ def _iter_imported_file_ids() -> Iterator[FileId]:
 
 
 def write_text(file: Path, text: str) -> None:
-    """Write text to a file or standard output, with unprintable characters escaped."""
-    content = escape_lines(text).encode("utf-8")
+    """Write text to a file or standard output, with secrets masked and unprintable characters escaped."""
+    content = escape_lines(mask(text)).encode("utf-8")
     if is_stdout(file):
         write_stream(content)
         return

@@ -8,6 +8,7 @@ from html import escape
 from importlib.resources import files
 from typing import Any, Final
 
+from dscheck.common.redaction import mask
 from dscheck.common.text import escape_lines, escape_unprintable
 
 _PACKAGE: Final = "dscheck.common.html"
@@ -26,7 +27,7 @@ def document(title: str, parts: Iterable[str], package: str, data: Any = None) -
     embedded = (
         "" if data is None else f'<script id="data" type="application/json">{_script_json(data)}</script>\n'
     )
-    return escape_lines(
+    page = (
         f'<!doctype html>\n<html lang="en"><head><meta charset="utf-8"><title>{escape(title)}</title>\n'
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
         f"<style>{style}</style></head>\n<body>\n"
@@ -34,6 +35,7 @@ def document(title: str, parts: Iterable[str], package: str, data: Any = None) -
         + f'\n<div id="tip" hidden></div>\n{embedded}'
         + f"<script>{read_script(package)}</script>\n</body></html>\n"
     )
+    return escape_lines(mask(page))
 
 
 def read_script(package: str) -> str:
