@@ -193,7 +193,7 @@ class Reordering(Model):
 @pytest.mark.parametrize(
     ("model", "options", "expected"),
     [
-        (Pool, {}, [phases.SETUP, phases.ANALYSES, phases.ENGINE, phases.METHODS, phases.WARNINGS]),
+        (Pool, {}, [phases.SETUP, phases.ANALYSES, phases.ENGINE, phases.METHODS, phases.LINT]),
         (Pool, {"symmetry": "on"}, [phases.SYMMETRY]),
         (Pool, {"depth": 2}, [phases.WALKS]),
         (Pool, {"engine": "auto"}, [phases.ENGINE, phases.METHODS]),

@@ -127,7 +127,7 @@ class AutoWalks:
 
             self._walks = PausedWalks(self._model, self._adapt_request(), self._engine_budget, self._workers)
         with Phase(phases.WALKS, is_whole=True):
-            self._walks.advance(total_work, self._report_progress)
+            self._walks.advance(total_work, self._report_progress, is_last=report.stop == "depth")
 
     def _adapt_request(self) -> Request:
         request, length = self._request, self._request.length

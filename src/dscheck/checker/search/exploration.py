@@ -52,6 +52,7 @@ from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforc
 from dscheck.common.phases import Phase
 
 if TYPE_CHECKING:
+    from dscheck._engine import Step
     from dscheck.checker.rules.audits.dict_order import Stage
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
@@ -505,4 +506,9 @@ class Exploration:
             python=self._python_work,
             checkpoint=self._checkpoint,
             pool=self._pool,
+            walk_to_dead_end=self._walk_to_dead_end,
         ).build_result(report, stop, liveness)
+
+    def _walk_to_dead_end(self, report: Report) -> list[Step]:
+        """Take the random walks of a report again, and return the path to a deadlock, if one ends so."""
+        raise NotImplementedError

@@ -141,7 +141,8 @@ def explore(
             verdict stays undecided.
         audit: how many recorded runs of the model's methods to repeat, to detect hidden state.
         deadlock: report a state without an enabled action, unless @ends allows it. Default: only for a
-            model that has @ends, or a mutant with breaks="deadlock".
+            model that has @ends, or a mutant with breaks="deadlock". A process that can never go on is a
+            violation too, unless this is False.
         properties: check only these properties.
         keep_going: after a violation, search again without that property. The result then has a
             counterexample for each violated property in `violations`, and all `verdicts`. The limits apply

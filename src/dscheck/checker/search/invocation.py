@@ -24,7 +24,7 @@ from dscheck.checker.search.request import UNLIMITED_WALKS, Request, checks_dead
 from dscheck.common.files import find_working_directory
 from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
 
-_OMITTED: Final = ("time", "memory", "disk", "cluster", "omission")
+_OMITTED: Final = ("time", "memory", "disk", "cluster", "omission", "stuck")
 """These fields of a request are specific to a machine, or internal. They do not affect the counterexample."""
 
 
@@ -92,6 +92,8 @@ def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     options = {
         name: value for name, value in values.items() if name not in _OMITTED and value != defaults[name]
     }
+    if not request.stuck and model.layout.processes:
+        options["deadlock"] = False
     flags = frozenset(map(_to_flag, cls.parameters()))
     reference = find_reference(cls)
     # The command line cannot express a parameter whose flag always belongs to dscheck, such as `--depth`, or

@@ -35,7 +35,7 @@ from dscheck.checker.search.reports.headline import (
     format_scope,
 )
 from dscheck.checker.search.search_outcome import NO_PROPERTY
-from dscheck.checker.traces.finding import Finding, Location
+from dscheck.checker.traces.finding import STUCK, Finding, Location
 from dscheck.common.account import name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Progress
@@ -142,7 +142,7 @@ class KeepGoing:
         """Return the simplest search that finds this violation first."""
         request = result.request
         # The course of random walks depends on the selected properties, so they need the same selection.
-        if kind not in (DEADLOCK, METHOD) and request.walks is None and result.auto_walks is None:
+        if kind not in (DEADLOCK, STUCK, METHOD) and request.walks is None and result.auto_walks is None:
             request = replace(request, properties=(name,), omission=None)
         elif request.selected == ():  # the command line cannot select no property
             request = self._request
@@ -196,7 +196,7 @@ def _ends_searches(result: Result) -> bool:
     """Return whether the finding is in a method that no search can leave out, such as a step or a @bound."""
     finding = result.finding
     assert finding is not None
-    if finding.kind == DEADLOCK:
+    if finding.kind in (DEADLOCK, STUCK):
         return False
     return finding.raising_step is not None or not set(_list_failed(result)) <= set(_list_selected(result))
 
@@ -204,16 +204,16 @@ def _ends_searches(result: Result) -> bool:
 def _leave_out_failed(request: Request, result: Result) -> Request:
     """Return the request for the search after `result`."""
     assert result.finding is not None
-    if result.finding.kind == DEADLOCK:
-        return replace(request, properties=tuple(_list_selected(result)), deadlock=False)
+    if result.finding.kind in (DEADLOCK, STUCK):
+        return replace(request, properties=tuple(_list_selected(result)), deadlock=False, stuck=False)
     failed = _list_failed(result)
     return replace(request, properties=tuple(name for name in _list_selected(result) if name not in failed))
 
 
 def _find_kind(result: Result, name: str, kinds: Mapping[str, str]) -> str:
     assert result.finding is not None
-    if result.finding.kind == DEADLOCK:
-        return DEADLOCK
+    if result.finding.kind in (DEADLOCK, STUCK):
+        return result.finding.kind
     return METHOD if _ends_searches(result) else kinds.get(name, COUNTED)
 
 

@@ -67,6 +67,17 @@ class _PausingExploration(WalkExploration):
         reached = (self._system.instances[tree] for tree, _ in report.reached)
         return [instance.name for instance in reached if instance.kind == "sometimes"]
 
+    def has_stuck_process(self, report: Report) -> bool:
+        """Return whether a walk has ended while a process can never go on."""
+        if not (self._request.stuck and self._model.layout.processes):
+            return False
+        from dscheck.checker.search.lint.stuck import StuckCheck  # it imports the translation
+
+        assert self._search is not None
+        walk = self._walk_to_dead_end
+        check = StuckCheck(self._system, self._request, self._search, report, False, None, walk)
+        return check.run().finding is not None
+
     def check_precision(self, budget: Budget) -> None:
         """Raise NeedsPrecision if the walks so far depend on sharing, or on the order of keys."""
         assert self._report is not None
@@ -108,14 +119,17 @@ class PausedWalks:
 
     @capturing_prints()
     @collecting_unawaited()
-    def advance(self, total_work: float, on_progress: Callable[[], None]) -> None:
-        """Walk up to a violation, or until all walks so far have taken this much work."""
+    def advance(self, total_work: float, on_progress: Callable[[], None], *, is_last: bool) -> None:
+        """Walk up to a violation, or until all walks so far have taken this much work.
+
+        A stuck process counts only after the search, with `is_last`, since that may yet find it itself.
+        """
         while self.result is None and not (self.stats.error or self._budget.is_expired):
             if self._work >= total_work:
                 return
             surroundings = Surroundings(self._model)
             try:
-                self._walk(total_work, on_progress)
+                self._walk(total_work, on_progress, is_last=is_last)
             except NeedsPrecision as error:
                 self._precision = raise_precision(self._precision, error)
                 self.stats, self._exploration = self._earlier, None  # those walks are taken again
@@ -127,7 +141,7 @@ class PausedWalks:
             finally:
                 surroundings.undo_changes()
 
-    def _walk(self, total_work: float, on_progress: Callable[[], None]) -> None:
+    def _walk(self, total_work: float, on_progress: Callable[[], None], *, is_last: bool) -> None:
         def report_progress(counters: Mapping[str, float]) -> None:
             self.counters["walked_steps"] = self._earlier.steps + counters["transitions"]
             if "counterexample" in counters:
@@ -150,7 +164,8 @@ class PausedWalks:
                 raise KeyboardInterrupt
             if report.stop == "states":
                 exploration.check_precision(self._budget)
-        if report.stop == "violation":
+            is_violated = report.stop == "violation" or (is_last and exploration.has_stuck_process(report))
+        if is_violated:
             try:
                 self._confirm(exploration)
             except KeyboardInterrupt:

@@ -19,7 +19,7 @@ class PropertyVerdict:
 
     name: str
     kind: str
-    """The property's decorator, such as "always"; otherwise "deadlock" or "method"."""
+    """The property's decorator, such as "always"; otherwise "deadlock", "stuck" or "method"."""
     verdict: Verdict
     detail: str
     """The scope of "holds", the length of a counterexample, or the reason for "undecided"."""

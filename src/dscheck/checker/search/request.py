@@ -115,6 +115,8 @@ class Request:
     ] = False
     audit: Annotated[Audit, AUDIT] = "sample"
     deadlock: Annotated[bool, DEADLOCK] = False
+    stuck: bool = True
+    """Whether a process that can never go on is a violation. An explicit `deadlock=False` turns that off."""
     properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
     keep_going: Annotated[
         bool,
@@ -256,6 +258,7 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         Request,
         arguments,
         deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
+        stuck=arguments["deadlock"] is not False,
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
         # The user may have named properties as an earlier release did.
         properties=translate_names(model, arguments["properties"]),

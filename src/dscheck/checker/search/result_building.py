@@ -3,11 +3,9 @@ verdict."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
-from functools import partial
-from itertools import chain
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.inheritance import explain_violation
@@ -29,7 +27,6 @@ from dscheck.checker.search.diagnostics.growth import find_growing
 from dscheck.checker.search.diagnostics.properties import find_vacuous, list_checked_properties
 from dscheck.checker.search.graph import StateGraph
 from dscheck.checker.search.lint.mistakes import (
-    are_mistakes_skipped,
     find_mistakes,
     find_unstarted,
     reject_reads_of_stored_copies,
@@ -46,16 +43,20 @@ from dscheck.common.phases import Phase
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
+    from dscheck._engine import Step
     from dscheck.checker.rules.reduction.quotient import Quotient
-    from dscheck.checker.search.lint import process_graph, stuck
+    from dscheck.checker.search.lint import stuck
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
     from dscheck.checker.search.worker_pool import WorkerPool
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
 else:
-    process_graph = LazyModule("dscheck.checker.search.lint.process_graph")
     stuck = LazyModule("dscheck.checker.search.lint.stuck")
+
+_INTERRUPTED: Final = Account(
+    untested=(Doubt("the search for mistakes in the model was interrupted", name="lint-interrupted"),)
+)
 
 
 class PythonWork(NamedTuple):
@@ -101,6 +102,7 @@ class FinishedSearch:
     python: PythonWork
     checkpoint: Checkpoint | None
     pool: WorkerPool | None
+    walk_to_dead_end: Callable[[Report], list[Step]]
 
     def build_result(
         self, report: Report | SymbolicReport, stop: str, liveness: LivenessResult | None
@@ -118,6 +120,11 @@ class FinishedSearch:
         # doubt about it, a missed goal counts only if the user accepts that doubt.
         if finding is None and stop == "exhausted" and self._trusts_view():
             finding = self._find_missed_goal(goals)
+        lint = Account()
+        if finding is None and request.stuck and system.model.layout.processes:
+            finding, trace, lint = self._check_stuck(report)
+        if finding is None:
+            lint += self._lint(report)
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
         states = store if self.keeps_states else None
@@ -171,7 +178,7 @@ class FinishedSearch:
             has_merged_steps=system.merges_steps,
             cluster=self.pool.stats if self.pool else None,
             graph=self._build_graph(report),
-            lint_account=Account() if finding else self._lint(report),
+            lint_account=lint,
         )
         return replace(result, seconds=result.seconds + self.budget.elapsed())
 
@@ -194,6 +201,8 @@ class FinishedSearch:
     def _explain_finding(self, finding: Finding) -> Iterator[str]:
         """Yield what may have caused a violation, besides the protocol."""
         yield from map(str, find_unstarted(self.system.model))
+        if finding.kind == "stuck":
+            yield stuck.ADVICE
         cls = type(self.system.model)
         if note := describe_former_revision(cls) or explain_violation(cls, finding.name):
             yield note
@@ -214,30 +223,31 @@ class FinishedSearch:
             self._get_store(report) if self.keeps_states else None,
             sum(report.stored) if isinstance(report, Report) else 0,
             self.request.properties,
+            is_finished=report.stop in ("exhausted", "depth"),
             is_complete=report.stop == "exhausted" and not report.pruned,
         )
-        if self.system.model.layout.processes and not are_mistakes_skipped.get():
-            store = self._get_store(report)
-            is_small = report.stop in ("exhausted", "depth") and report.states <= process_graph.MAX_STATES
-            build_graph = (
-                partial(self._build_process_graph, report)
-                if is_small and not self.system.merges_steps
-                else None
-            )
-            texts = stuck.find_stuck_processes(self.system, store, report, build_graph)
-            mistakes = chain((Doubt(text, name="stuck") for text in texts), mistakes)
         try:
-            with Phase(phases.WARNINGS, is_whole=True):
+            with Phase(phases.LINT, is_whole=True):
                 return Account(untested=tuple(dict.fromkeys(mistakes)))
         except KeyboardInterrupt:  # the result of the search remains valid
-            reason = "the search for mistakes in the model was interrupted"
-            return Account(untested=(Doubt(reason, name="lint-interrupted"),))
+            return _INTERRUPTED
 
-    def _build_process_graph(self, report: Report | SymbolicReport) -> process_graph.ProcessGraph | None:
-        is_in_memory = self.request.disk is None and self.quotient is None
-        if is_in_memory and self.search and isinstance(report, Report) and self._build_graph(report):
-            return process_graph.ProcessGraph(self.system, self.search, report)
-        return process_graph.search_again(self.system, self.request.depth)
+    def _check_stuck(self, report: Report | SymbolicReport) -> stuck.StuckResult:
+        is_plain = self.request.disk is None and self.quotient is None and not self.system.merges_steps
+        check = stuck.StuckCheck(
+            self.system,
+            self.request,
+            self._get_store(report),
+            report,
+            has_graph=is_plain and self._build_graph(report) is not None,
+            seconds=self.budget.seconds_left,
+            walk_to_dead_end=self.walk_to_dead_end,
+        )
+        try:
+            with Phase(phases.LINT, is_whole=True):
+                return check.run()
+        except KeyboardInterrupt:
+            return stuck.StuckResult(account=_INTERRUPTED)
 
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self.search is None or not self.keeps_states or not isinstance(report, Report):

@@ -31,7 +31,7 @@ from dscheck.checker.search.temporal.formulas import build_question
 from dscheck.checker.search.temporal.liveness import LivenessResult
 
 if TYPE_CHECKING:
-    from dscheck._engine import Search
+    from dscheck._engine import Search, Step
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.slot import Slot
@@ -45,6 +45,8 @@ MAX_CACHE_BYTES: Final = 256 << 20
 """The cache counts as full once the values and the results of methods take about this much memory."""
 MIN_DIRECT_RUNS: Final = 250_000
 """Before this many direct runs, which take about a second, walks are not considered bound by Python."""
+_REPETITION_SHARE: Final = 0.1
+"""The share of a time limit, on top of it, for finding the walk again that has left a process waiting."""
 _MAX_SAMPLED_SLOTS: Final = 1 << 20
 """Each message that a walk has sent adds a slot to all later states, so the audits keep ever fewer."""
 _MAX_STEPS_PER_STATE: Final = 8
@@ -214,6 +216,14 @@ class WalkExploration(Exploration):
         return self._system.walk(
             self._search, self._request, self._numbers, should_stop, seconds, self._pool, progress
         )
+
+    def _walk_to_dead_end(self, report: Report) -> list[Step]:
+        assert isinstance(self._system, WalkSystem)
+        request, numbers = replace(self._request, deadlock=True), self._numbers[: report.walks + 1]
+        seconds = request.time and request.time * _REPETITION_SHARE
+        search = self._create_explicit_search()
+        again = self._system.walk(search, request, numbers, None, seconds, None, None)
+        return list(again.trace) if again.finding is not None and again.finding[0] == "deadlock" else []
 
     def _build_result(
         self, report: Report | SymbolicReport, stop: str, liveness: LivenessResult | None

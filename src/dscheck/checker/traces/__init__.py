@@ -14,6 +14,8 @@
     operands.py            selects the values to show with it
     scope.py, effects.py   evaluate those again, unless that has side effects
     stopped_steps.py       the guards that fail in a deadlock, and the values at an exception
+    stuck.py               explains and replays a process that can never go on
+    process_graph.py       the state graph that shows this
     refinement.py          the nodes and guards of the abstract model, for a step that it does not allow
     operations.py          explains a violation of @linearizable or @sequentially_consistent
     liveness.py            checks and explains a counterexample to liveness

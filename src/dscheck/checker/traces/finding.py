@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._compat import aliases
 
@@ -14,6 +14,13 @@ if TYPE_CHECKING:
 
 Bindings = tuple[tuple[str, str], ...]
 """Names with their formatted values."""
+STUCK: Final = "stuck"
+"""The kind of the finding that a process can never go on."""
+
+
+def name_progress(process: object) -> str:
+    """Return the name of the finding that an instance of a process is stuck."""
+    return f"progress of {process}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,12 +126,13 @@ class Finding:
     """The name of the violated property's decorator, such as "always", or one of these:
 
     * "deadlock".
+    * "stuck": a process can never go on. It is the argument `process`.
     * "fault": an exception of the model. It has nothing to do with faults such as crashes.
     * "initial": the model should refine a more abstract one (@refines), which does not allow one of its
       initial states.
     """
     name: str
-    """The property, the method that raised, or "deadlock"."""
+    """The property, the method that raised, "deadlock", or as from `name_progress`."""
     arguments: Bindings = ()
     """The arguments for which the property failed."""
     reasons: tuple[Reason, ...] = ()

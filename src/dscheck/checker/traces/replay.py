@@ -22,7 +22,7 @@ from dscheck.checker.notation.values import format_value, sort_entries
 from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
-from dscheck.checker.traces.finding import Finding
+from dscheck.checker.traces.finding import STUCK, Finding, name_progress
 from dscheck.checker.traces.from_engine import build_step, build_trace, count_messages, format_variables
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
@@ -162,7 +162,8 @@ def retrace(
         model: the model, such as ``Raft(nodes=3)``.
         steps: the label of each step, as traces show it. For a step that calls `choose`, a tuple of the label
             and the index of each chosen option.
-        breaks: the property that was violated, "deadlock", or the label of the method that raised.
+        breaks: the property that was violated, "deadlock", the label of the method that raised, or for a
+            stuck process a text such as "progress of work(w1)".
         start: the variables that set-up chose for the initial state, as traces show them.
         loop: for a lasso, the number of steps before its cycle.
 
@@ -176,6 +177,7 @@ def retrace(
     kinds = {
         declared.name: kind for kind in (*SAFETY, *LIVENESS, *LEMMAS) for declared in model.declared(kind)
     }
+    kinds |= {name_progress(place): STUCK for place in model.layout.processes.places}
     kind = kinds.get(breaks, "deadlock" if breaks == "deadlock" else "fault")
     if kind == "refines" and not steps:
         kind = "initial"  # the abstract model did not allow the initial state
@@ -345,7 +347,7 @@ def _select_properties(model: Model, finding: Finding | None, selected: Collecti
     properties = [name for name in candidates if selected is None or name in selected]
     if may_raise:
         properties += names(*LEMMAS)
-    elif finding is not None and finding.kind != "deadlock" and finding.name not in properties:
+    elif finding is not None and finding.kind not in ("deadlock", STUCK) and finding.name not in properties:
         properties.append(finding.name)
     return properties
 

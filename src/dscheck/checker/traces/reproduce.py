@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.system import System
 
-    Violation = tuple[Finding, EngineFinding] | None
+    Violation = tuple[Finding, EngineFinding | None] | None
 
 
 def reproduce_finding(
@@ -39,6 +39,11 @@ def reproduce_finding(
             return _reproduce_initial(system, path)
         case "deadlock":
             return _reproduce_deadlock(system, path)
+        case "stuck":
+            from dscheck.checker.traces.stuck import reproduce_stuck  # it imports the translation
+
+            stuck = reproduce_stuck(system, state_at(path, -1), finding.name)
+            return None if stuck is None else (stuck, None)
         case "fault":
             return _reproduce_exception(system, path, finding)
         case kind if kind in LIVENESS:

@@ -18,6 +18,7 @@ import click
 
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
+from dscheck.cli.options.programs import access_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.options.violations import read_violation, violation_option
 from dscheck.cli.output.console import show
@@ -94,6 +95,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 @derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)
 @derive_option("all_steps", ALL_STEPS.adapt(no_effect=_NO_REPORT), default=False)
 @derive_option("hide", HIDE)
+@access_options
 @click.pass_context
 def replay(
     ctx: click.Context, /, file: Path, model: str | None, step: bool, as_test: bool, **options: Any

@@ -163,6 +163,9 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
         yield result.request.omission
     elif names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property", ignored=True)
+    if system.model.layout.processes and not result.request.stuck:
+        option = format_option("deadlock", "False")
+        yield Omission("stuck processes", 1, "not selected", f"leave out {option}", ignored=True)
     if system.spec is not None:
         spec = system.spec.model
         if names := [entry.name for kind in LIVENESS for entry in spec.declared(kind)]:

@@ -3,8 +3,8 @@
     mistakes.py       runs all checks
     values.py         a variable or parameter had a value that its annotation excludes
     positions.py      at("critical", ...) for a position that no process reaches
-    stuck.py          a process that waits forever
-    idleness.py       decides whether it is only idle, from process_graph.py
+    stuck.py          a process that waits forever, which is a violation
+    idleness.py       decides whether it is only idle, from traces/process_graph.py
     budgets.py        a budget of faults that no step uses
     comparisons.py    role == "laeder"
     truth.py          require(self.is_ready), without the call

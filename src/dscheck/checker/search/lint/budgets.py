@@ -20,13 +20,13 @@ _REASONS: Final = {
 """A budget for restarts is left out, since it is meant to be unused while that for crashes is 0."""
 
 
-def find_unused_budgets(system: System, store: StateStore) -> Iterator[Doubt]:
-    """`store` must have all reachable states."""
+def find_unused_budgets(system: System, store: StateStore, scope: str) -> Iterator[Doubt]:
+    """`scope` qualifies the doubt, if `store` has only some of the reachable states."""
     layout = system.model.layout
     faults = [fault for fault in _REASONS if layout.can_happen(fault)]
     codes = store.values() if faults else []
     for fault in faults:
         budget = layout.budgets[fault]
         if len(codes[system.encoding.slots[budget].number]) == 1:
-            reason = f"no step uses the budget `{budget}`: {_REASONS[fault]}"
+            reason = f"no step uses the budget `{budget}`{scope or f': {_REASONS[fault]}'}"
             yield Doubt(reason, name=name_doubt("unused-budget", budget))

@@ -23,13 +23,14 @@ from dscheck.checker.notation.processes.endings import (
     waits_despite_job,
 )
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
-from dscheck.checker.search.lint.process_graph import (
+from dscheck.checker.traces.process_graph import (
     Location,
     ProcessGraph,
     create_projection,
     find_reachable,
 )
 from dscheck.checker.traces.slicing import find_read_slots
+from dscheck.checker.traces.stuck import has_own_ends
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -49,7 +50,10 @@ class Idleness:
         self._processes, self._servers = model.layout.processes.places, list_servers(model)
         self._round_starts = cache(self._find_round_starts)
         self._wakes_other = cache(self._wakes_other_instance)
-        self._bounds = _CachedTest(graph, self._test_bounds)
+        self._bounds = _CachedTest(graph, partial(self._test_all, "bound"))
+        self._ends = (
+            _CachedTest(graph, partial(self._test_all, "ends")) if has_own_ends(graph.system) else None
+        )
 
     def list_stuck_states(self, place: ProcessPlace) -> set[int]:
         """Return the states from which an instance never again changes anything, finishes or is idle."""
@@ -62,6 +66,8 @@ class Idleness:
         rests: dict[tuple[int, bool], bool] = {}  # by the instance's value, and whether it has a step
 
         def may_rest(index: int) -> bool:
+            if self._ends is not None and self._ends.evaluate(index):
+                return True
             if (is_idle := evident_idleness.evaluate(index)) is not None:
                 return is_idle
             if done:
@@ -89,9 +95,9 @@ class Idleness:
                 is_idle = False
         return _Tested(is_idle, find_read_slots(self._system, run.path))
 
-    def _test_bounds(self, state: State) -> _Tested:
+    def _test_all(self, kind: str, state: State) -> _Tested:
         runs = []
-        for tree in self._system.trees("bound"):
+        for tree in self._system.trees(kind):
             runs.append(self._system.run_in(tree, state))
             if runs[-1].leaf != 1:
                 break

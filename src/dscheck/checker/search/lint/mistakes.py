@@ -46,21 +46,24 @@ def find_mistakes(
     stored: int,
     selected: Collection[str] | None,
     *,
+    is_finished: bool,
     is_complete: bool,
 ) -> Iterator[Doubt]:
     """Yield a doubt for each probable mistake in a model, except in properties that were not selected.
 
     `store` is None after random walks, and `stored` is its number of states if it is an explicit search.
-    `selected` is None for all properties. `is_complete` says whether all reachable states were visited.
+    `selected` is None for all properties. `is_finished` says whether all requested states were visited, and
+    `is_complete` whether those are all reachable ones.
     """
     if are_mistakes_skipped.get():
         return
     yield from describe_namesakes(type(system.model))  # methods that may override by accident
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
-    if is_complete and store is not None:
-        yield from find_unreached_positions(system, store)
-        yield from find_unused_budgets(system, store)
+    if is_finished and store is not None:
+        scope = "" if is_complete else " within the limits of the search"
+        yield from find_unreached_positions(system, store, scope)
+        yield from find_unused_budgets(system, store, scope)
     misannotated = {subject.name for subject in excluded}
     yield from find_mistakes_in_source(system, selected, misannotated, is_complete=is_complete)
 

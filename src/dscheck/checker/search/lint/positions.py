@@ -15,14 +15,15 @@ if TYPE_CHECKING:
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
 
-def find_unreached_positions(system: System, store: StateStore) -> Iterator[Doubt]:
-    """`store` must have all reachable states."""
+def find_unreached_positions(system: System, store: StateStore, scope: str) -> Iterator[Doubt]:
+    """`scope` qualifies the doubt, if `store` has only some of the reachable states."""
     unreached = {one: set(one.tested_names) for one in system.model.layout.processes if one.tested_names}
     for process, paused in list_reached_values(system, store, unreached):
         unreached[process].discard(paused.position.name or "")
     for process, names in unreached.items():
         for name in sorted(names):
-            reason = f"at({name!r}, ...) is false in every state: no instance of {process.name} gets there"
+            reason = f"at({name!r}, ...) is false in every state{scope}: "
+            reason += f"no instance of {process.name} gets there"
             yield Doubt(reason, name=name_doubt("unreached-position", process.name, name))
 
 

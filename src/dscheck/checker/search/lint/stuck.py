@@ -1,200 +1,282 @@
-"""Processes that wait forever. Every invariant may hold only because their remaining code never runs.
+"""Processes that wait or poll forever. Every invariant may hold only because their remaining code never runs.
 
-A process is *stuck* in a terminal state unless it is done, down or idle (idleness.py). Other steps may
-keep every state from being terminal. So a process that polls forever is reported too, and so is a position
-that no step leaves.
+A process is *stuck* in a state if no run from there lets it change anything, finish, go down, become idle
+(idleness.py) or reach a state that the model's @ends allows. That is a violation. A run that a depth or a
+@bound cuts off may go anywhere, so it counts as a way out.
+
+The engine notes the first terminal state with a waiting process, the *suspect*. That decides a model whose
+runs all end. Otherwise the state graph is needed, since the process may be idle, or others may keep running.
+
+    what is known                                                 result
+    it is stuck                                                   a violation
+    it is stuck, but a larger budget of faults might free it      a doubt
+    there is a suspect in a loop, and the graph is too large      a doubt
+    there is no suspect, and the graph is too large               a row, which `strict` refuses
 """
 
 from __future__ import annotations
 
-import ast
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from dscheck._engine import Report
+from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
-from dscheck.checker.notation.processes.endings import is_down_or_idle, is_idle, is_in_loop, list_servers
-from dscheck.checker.notation.processes.positions import Paused, Stack
-from dscheck.checker.rules.slot import state_at
+from dscheck.checker.notation.processes.endings import is_idle, is_in_loop
+from dscheck.checker.rules.slot import number_at, pad_state, state_at
+from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.idleness import Idleness
-from dscheck.checker.search.lint.methods import quote
 from dscheck.checker.search.lint.positions import list_known_values, list_reached_values
-from dscheck.checker.search.lint.process_graph import ProcessGraph, estimate_work
+from dscheck.checker.traces import process_graph
+from dscheck.checker.traces.fairness import iter_successors
+from dscheck.checker.traces.from_engine import build_trace
+from dscheck.checker.traces.process_graph import ProcessGraph, search_unreduced
+from dscheck.checker.traces.stuck import (
+    describe_guard,
+    describe_wait,
+    explain_stuck,
+    has_own_ends,
+    list_waiting,
+)
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
+from dscheck.common.errors import ModelError
 from dscheck.common.option_names import format_option
-from dscheck.common.syntax import list_syntax
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
+    from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.rules.slot import State
-    from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
+    from dscheck.checker.search.request import Request
     from dscheck.checker.search.symbolic.report import SymbolicReport
+    from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.trace import Trace
 
-_MAX_NAMED: Final = 4
-
-
-def find_stuck_processes(
-    system: System,
-    store: StateStore,
-    report: Report | SymbolicReport,
-    build_graph: Callable[[], ProcessGraph | None] | None,
-) -> Iterator[str]:
-    """`build_graph` is None if the search was too large or has not finished."""
-    processes = system.model.layout.processes
-    has_own_ends = not system.model.declared("ends")[0].is_implicit
-    explained = set(processes.left_sites)
-    if not has_own_ends:
-        for warning, stuck in _warn_of_runs(system, store, report, build_graph):
-            explained.update(stack.identify() for paused in stuck for stack in paused.list_stacks())
-            yield warning
-    is_complete = (
-        report.stop == "exhausted" and not report.pruned and not (has_own_ends and report.ended != 0)
-    )
-    if is_complete and any(_is_unexplained(*value, explained) for value in list_known_values(system)):
-        for process, paused in list_reached_values(system, store, list(processes)):
-            yield from _warn_of_position(process, paused, explained)
+USUAL_STATES: Final = 20_000
+"""A larger graph is built only to decide a suspect, or with `strict`."""
+ADVICE: Final = "if a run may end like that, write an @ends method"
 
 
-class _Warning(NamedTuple):
-    text: str
-    stuck: Collection[Paused] = ()
+class StuckResult(NamedTuple):
+    finding: Finding | None = None
+    trace: Trace | None = None
+    account: Account = Account()
 
 
-def _warn_of_runs(
-    system: System,
-    store: StateStore,
-    report: Report | SymbolicReport,
-    build_graph: Callable[[], ProcessGraph | None] | None,
-) -> Iterator[_Warning]:
-    if isinstance(report, Report) and report.walks:
-        if any(tree == system.trees("ends")[0] for tree, _ in report.reached):
-            yield _Warning(f"a walk ends while a process still waits. {_advise()}")
-        return
-    state = _find_suspect_state(system, store, report)
-    # The graph may show that a suspect is only idle, so the allowance limits only the search for polling.
-    is_worthwhile = state is not None or _is_graph_affordable(system, report)
-    if build_graph and is_worthwhile and _may_poll(system, store) and (graph := build_graph()):
-        yield from _warn_from_graph(graph)
-    elif state is not None:
-        yield _warn_of_end(system, state, _list_stuck(system, state))
+@dataclass
+class StuckCheck:
+    """Looks for a stuck process after a search that has found no violation."""
 
+    system: System
+    request: Request
+    store: StateStore
+    report: Report | SymbolicReport
+    has_graph: bool
+    """Whether `store` has all states and steps in memory, without a reduction."""
+    seconds: float | None
+    walk_to_dead_end: Callable[[Report], list[EngineStep]]
+    """Random walks store no paths, so this takes them again."""
+    _doubts: dict[str, Doubt] = field(default_factory=dict)
 
-def _is_graph_affordable(system: System, report: Report | SymbolicReport) -> bool:
-    """Compare it with the whole allowance, so that a warning does not depend on what the audits have left."""
-    return estimate_work(report.states, report.transitions or 0) <= system.allowance.total
+    def run(self) -> StuckResult:
+        has_suspect = self._has_suspect()
+        if has_suspect and (found := self._check_suspect()):
+            return found
+        left_out: tuple[Omission, ...] = ()
+        if self.report.stop in ("exhausted", "depth") and (has_suspect or self._may_run_forever()):
+            if (graph := self._build_graph(has_suspect)) is None:
+                left_out = (_omit_graph(),)
+                self._check_positions()
+            else:
+                self._doubts.clear()
+                if found := self._search_graph(graph):
+                    return found
+        return StuckResult(account=Account(left_out=left_out, untested=tuple(self._doubts.values())))
 
+    def _has_suspect(self) -> bool:
+        """With its own @ends, the engine has reported each terminal state that is not allowed."""
+        if has_own_ends(self.system):
+            return False
+        if isinstance(self.report, Report):
+            return find_suspect(self.system, self.report) is not None
+        space, trees = self.report.sets.space, self.system.trees("ends")[:1]
+        return bool(self.report.ended and space.select_deadlocks(self.report.sets.expanded, trees))
 
-def _may_poll(system: System, store: StateStore) -> bool:
-    reached = list_reached_values(system, store, list(system.model.layout.processes))
-    return any(is_in_loop(paused) for _, paused in reached)
+    def _may_run_forever(self) -> bool:
+        """Faults have budgets, so only a loop of a process, an action or a handler can repeat."""
+        steps = (*self.system.model.declared("action"), *self.system.model.declared("receive"))
+        has_plain_steps = any("processes" not in step.options for step in steps)
+        return has_plain_steps or any(is_in_loop(paused) for _, paused in list_known_values(self.system))
 
+    # -- with the graph
 
-def _find_suspect_state(system: System, store: StateStore, report: Report | SymbolicReport) -> State | None:
-    """Return a terminal state that fails the implicit @ends, if there is one."""
-    tree = system.trees("ends")[0]
-    if isinstance(report, Report):
-        indexes = (index for reached, index in report.reached if reached == tree)
-        return next((state_at(store.path(index), -1) for index in indexes), None)
-    if not report.ended:
+    def _build_graph(self, has_suspect: bool) -> ProcessGraph | None:
+        report = self.report
+        limit = process_graph.MAX_STATES if has_suspect or self.request.strict else USUAL_STATES
+        if report.states > limit:
+            return None
+        if self.has_graph:
+            assert isinstance(self.store, Search)
+            assert isinstance(report, Report)
+            return ProcessGraph(self.system, self.store, report)
+        system, search, report = self._search_again(limit)
+        return ProcessGraph(system, search, report) if report.stop in ("exhausted", "depth") else None
+
+    def _search_again(self, states: int) -> tuple[System, Search, Report]:
+        system = self.system
+        if system.merges_steps:
+            system = System(system.model, properties=(), surroundings=system.surroundings)
+        system.disable_symmetry()
+        limits = {"depth": self.request.depth, "seconds": self.seconds, "memory": self.request.memory}
+        return system, *search_unreduced(system, system.initial, states=states, **limits)
+
+    def _search_graph(self, graph: ProcessGraph) -> StuckResult | None:
+        """Prefer a terminal state, and then the nearest."""
+        idleness = Idleness(graph)
+        stuck = {place: _list_final_states(graph, place, idleness) for place in graph.moves}
+        tried: set[tuple[object, ...]] = set()
+        for index in sorted(set().union(*stuck.values()), key=lambda one: (one not in graph.terminal, one)):
+            state = graph.states[index]
+            here = {place: states[index] for place, states in stuck.items() if index in states}
+            slots = (*graph.fault_slots, *(graph.slots[place] for place in here))
+            if (key := (*here, *(state[slot] for slot in slots))) in tried:
+                continue
+            tried.add(key)
+            if certain := self._drop_doubtful(graph.system, state, here):
+                return _conclude(graph.system, graph.search.path(index), certain)
         return None
-    space = report.sets.space
-    return space.diagrams.pick(space.select_deadlocks(report.sets.expanded, [tree]))
 
+    # -- without it
 
-def _warn_from_graph(graph: ProcessGraph) -> Iterator[_Warning]:
-    """Yield the first terminal state with a stuck process, and an instance of each process that polls."""
-    idleness, system = Idleness(graph), graph.system
-    stuck = {place: idleness.list_stuck_states(place) for place in graph.moves}
-    if terminal := [index for states in stuck.values() for index in states & graph.terminal]:
-        index = min(terminal)
-        waiting = {place: graph.get_paused(place, index) for place in stuck if index in stuck[place]}
-        yield _warn_of_end(system, graph.states[index], waiting)
-    reported: set[Process] = set()
-    for place, process in system.model.layout.processes.places.items():
-        if process not in reported and (paused := _find_polling(graph, place, stuck[place])):
-            reported.add(process)
-            location = " and ".join(map(paused.locate, paused.list_stacks()))
-            yield _Warning(
-                f"in some run, {place} polls forever {location}, and can never go on. A @recoverable "
-                "property shows the trace; if that is intended, write an @ends method"
-            )
-
-
-def _find_polling(graph: ProcessGraph, place: ProcessPlace, stuck: set[int]) -> Paused | None:
-    """Return a value with which a stuck instance always has further steps, and not only some last ones."""
-    if not (stepping := stuck.intersection(move.source for move in graph.moves[place])):
+    def _check_suspect(self) -> StuckResult | None:
+        system, path = self._find_path_to_suspect()
+        waiting = list_waiting(system, state_at(path, -1)) if path else {}
+        if not waiting:
+            self._doubts["stuck"] = Doubt("a run ends while a process still waits", ADVICE, name="stuck")
+            return None
+        outside_loops = {place: False for place, paused in waiting.items() if not is_in_loop(paused)}
+        if certain := self._drop_doubtful(system, state_at(path, -1), outside_loops):
+            return _conclude(system, path, certain)
+        for place, paused in waiting.items():
+            reason = f"a run ends while {describe_wait(place, paused)}; only a small, finished search shows"
+            self._add_doubt(self._get_process(place), f"{reason} whether it is idle or stuck")
         return None
-    forever = stepping - graph.list_able(graph.list_unable(stepping))
-    return graph.get_paused(place, min(forever)) if forever else None
+
+    def _find_path_to_suspect(self) -> tuple[System, list[EngineStep]]:
+        """The path is empty if a second search does not get there."""
+        system, store, report = self.system, self.store, self.report
+        if not isinstance(report, Report):
+            system, store, report = self._search_again(process_graph.MAX_STATES)
+        elif self.request.walks is not None:
+            return system, self.walk_to_dead_end(report)
+        index = find_suspect(system, report)
+        return system, [] if index is None else list(store.path(index))
+
+    def _check_positions(self) -> None:
+        """Doubt each position that no step leaves, if all states are known."""
+        report, processes = self.report, self.system.model.layout.processes
+        if report.stop != "exhausted" or report.pruned or (has_own_ends(self.system) and report.ended != 0):
+            return
+        # The known values may include others than the reached ones, but need no scan of the states.
+        if any(any(self._describe_unleft(*value)) for value in list_known_values(self.system)):
+            for process, paused in list_reached_values(self.system, self.store, list(processes)):
+                for reason in self._describe_unleft(process, paused):
+                    self._add_doubt(process, reason)
+
+    def _describe_unleft(self, process: Process, paused: Paused) -> Iterator[str]:
+        """A process that never leaves its start or gets no message has a step that is "never enabled"."""
+        left, start = self.system.model.layout.processes.left_sites, process.initial.list_stacks()[0]
+        for stack in paused.list_stacks():
+            if stack.identify() in left or stack.identify() == start.identify() or stack.running.awaits_tasks:
+                continue
+            if not (stack.running.position.awaited and is_idle(stack)):
+                yield f"{process.name} never goes on once it is {paused.locate(stack)}{describe_guard(stack)}"
+
+    # -- doubts
+
+    def _drop_doubtful(
+        self, system: System, state: State, stuck: Mapping[ProcessPlace, bool]
+    ) -> dict[ProcessPlace, bool]:
+        """Return the processes that are stuck whatever the budgets are. The others get a doubt."""
+        certain = {}
+        for place, polls in stuck.items():
+            if cause := _blame_budget(system, state, place):
+                wait = describe_wait(place, unpack(system.view(state).value(place)), polls=polls)
+                self._add_doubt(
+                    self._get_process(place), f"in some run, {wait}, perhaps only because {cause}"
+                )
+            else:
+                certain[place] = polls
+        return certain
+
+    def _get_process(self, place: ProcessPlace) -> Process:
+        return self.system.model.layout.processes.places[place]
+
+    def _add_doubt(self, process: Process, reason: str) -> None:
+        name = name_doubt("stuck", process.name)
+        self._doubts.setdefault(name, Doubt(reason, ADVICE, name=name))
 
 
-def _warn_of_end(system: System, state: State, stuck: dict[ProcessPlace, Paused]) -> _Warning:
-    text = f"a run ends with a stuck process: {_describe_all(system, state, stuck)}. {_advise()}"
-    return _Warning(text, stuck.values())
+def find_suspect(system: System, report: Report) -> int | None:
+    """Return the number of a terminal state that fails the first implicit @ends, if there is one."""
+    ends = system.trees("ends")[0]
+    return next((index for tree, index in report.reached if tree == ends), None)
 
 
-def _advise() -> str:
-    return f"{format_option('deadlock', 'True')} shows the trace; if that is intended, write an @ends method"
+def _omit_graph() -> Omission:
+    what = "processes that are stuck while some step is possible"
+    remedy = f"{format_option('strict', 'True')} examines up to {process_graph.MAX_STATES:,} states"
+    return Omission(what, 1, "too many states", f"{remedy}; check a smaller size too", name="stuck-unchecked")
 
 
-def _list_stuck(system: System, state: State) -> dict[ProcessPlace, Paused]:
-    model, servers, stuck = system.model, list_servers(system.model), {}
-    for place, process in model.layout.processes.places.items():
-        paused = unpack(system.view(state).value(place))
-        with system.reading(state):
-            if paused.frame and not is_down_or_idle(model, process, place.arguments, process in servers):
-                stuck[place] = paused
-    return stuck
+def _list_final_states(graph: ProcessGraph, place: ProcessPlace, idleness: Idleness) -> dict[int, bool]:
+    """Return the stuck states in which an instance has no further step (False), or always has more (True)."""
+    if not (stuck := idleness.list_stuck_states(place)):
+        return {}
+    stepping = stuck.intersection(move.source for move in graph.moves[place])
+    stopped = stuck - graph.list_able(stepping)
+    return dict.fromkeys(stopped, False) | dict.fromkeys(stepping - graph.list_able(stopped), True)
 
 
-def _describe_all(system: System, state: State, stuck: dict[ProcessPlace, Paused]) -> str:
-    from dscheck.checker.traces.stopped_steps import list_disabled_steps  # slow to import
+def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
+    """Return how a budget may keep a process waiting, as one for a restart does; empty if none does.
 
-    guarded, texts = [step for step in list_disabled_steps(system, state) if step.location], []
-    for place, paused in list(stuck.items())[:_MAX_NAMED]:
-        stacks = [stack for stack in paused.list_stacks() if not stack.running.awaits_tasks]
-        text = f"{place} stays {' and '.join(map(paused.locate, stacks))}"
-        if step := next((step for step in guarded if step.label.startswith(str(place))), None):
-            text += f", and requires `{step.reasons[0].condition}`"
-        elif len(stacks) == 1:
-            text += _describe_guard(stacks[0])
-        texts.append(text)
-    if len(stuck) > _MAX_NAMED:
-        texts.append(f"and {len(stuck) - _MAX_NAMED} more")
-    return "; ".join(texts)
-
-
-def _is_unexplained(process: Process, paused: Paused, explained: set[tuple[str, ...]]) -> bool:
-    return any(_warn_of_position(process, paused, set(explained)))
-
-
-def _warn_of_position(process: Process, paused: Paused, explained: set[tuple[str, ...]]) -> Iterator[str]:
-    """A process that never leaves its start, or never gets a message, has a step that is "never enabled"."""
-    for stack in paused.list_stacks():
-        if (site := stack.identify()) in explained or stack.running.awaits_tasks:
-            continue
-        explained.add(site)
-        is_start = site == process.initial.list_stacks()[0].identify()
-        if not is_start and not (stack.running.position.awaited and is_idle(stack)):
-            yield (
-                f"{process.name} never goes on once it is {paused.locate(stack)}{_describe_guard(stack)}. "
-                "To see why, take its steps up to there with dscheck step"
-            )
-
-
-def _describe_guard(stack: Stack) -> str:
-    """Name the guard of its next step, if the source has only one up to the next pause."""
-    if stack.running.awaits_future or stack.running.position.awaited or not stack.shown_calls:
+    A lost message, or a crash and a restart, is a fault that the model has asked for, and so is no excuse.
+    """
+    layout, view = system.model.layout, system.view(state)
+    if not layout.can_happen("crash"):
         return ""
-    call = stack.shown_calls[-1]
-    expressions = (node for node in list_syntax(call.function.__code__) or () if isinstance(node, ast.expr))
-    guards = []
-    for node in sorted(
-        (one for one in expressions if one.lineno >= call.site.line), key=lambda one: one.lineno
-    ):
-        match node:
-            case ast.Yield() | ast.YieldFrom() | ast.Await() if node.lineno != call.site.pause_line:
-                break
-            case ast.Call(ast.Name("require"), [condition]):
-                guards.append(condition)
-    return f", and requires {quote(guards[0])}" if len(guards) == 1 else ""
+    if down := next((node for node, up in layout.up.items() if not view.value(up)), None):
+        can_restart = "restart" in layout.budgets and view.value(layout.budgets["restart"])
+        return "" if can_restart else f"no budget is left to restart {down}"
+    awaited = next((node for node in layout.up if _awaits_crash(system, state, place, node)), None)
+    return "" if awaited is None else f"no budget is left for a crash of {awaited}"
+
+
+def _awaits_crash(system: System, state: State, place: ProcessPlace, node: object) -> bool:
+    """Return whether a process would get anywhere new if this node were down."""
+    slots = system.encoding.slots
+    up, own = slots[system.model.layout.up[node]], slots[place].number
+    code = next((code for code, value in enumerate(up.values) if not value), None)
+    if code is None:
+        return False
+    crashed = list(pad_state(state, len(list(slots.all()))))
+    crashed[up.number] = code
+
+    def list_next_values(start: State) -> set[int]:
+        steps = (step for tree in system.trees("action") for step in iter_successors(system, tree, start))
+        return {number_at(after, own) for _, after in steps}
+
+    try:
+        return bool(list_next_values(crashed) - list_next_values(state) - {number_at(state, own)})
+    except ModelError:  # such a state need not be reachable
+        return True
+
+
+def _conclude(system: System, path: list[EngineStep], stuck: Mapping[ProcessPlace, bool]) -> StuckResult:
+    path = system.replace_member_picks(path)
+    system.dict_order_audit.note_path(path)
+    return StuckResult(explain_stuck(system, state_at(path, -1), stuck), build_trace(system, path))

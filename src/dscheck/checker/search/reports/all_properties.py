@@ -15,6 +15,7 @@ from dataclasses import replace
 from dscheck.checker.search.property_verdicts import DEADLOCK
 from dscheck.checker.search.reports.summary import format_lost_paths, format_remainder
 from dscheck.checker.search.search_outcome import SearchOutcome
+from dscheck.checker.traces.finding import STUCK
 from dscheck.common.formatting import format_duration, join_first, join_with_and
 from dscheck.common.notices import describe_notices
 from dscheck.common.outcome import render_frame
@@ -42,10 +43,12 @@ def tabulate_verdicts(result: SearchOutcome) -> Table:
 def _format_headline(result: SearchOutcome) -> str:
     violated = [entry for entry in result.verdicts if entry.verdict is Verdict.VIOLATED]
     clauses = []
-    if names := [entry.name for entry in violated if entry.kind != DEADLOCK]:
+    if names := [entry.name for entry in violated if entry.kind not in (DEADLOCK, STUCK)]:
         clauses.append(f"violates {_join_names(names)}")
     if any(entry.kind == DEADLOCK for entry in violated):
         clauses.append("deadlocks")
+    if any(entry.kind == STUCK for entry in violated):
+        clauses.append("gets stuck")
     if names := [entry.name for entry in result.verdicts if entry.verdict is Verdict.INVALID]:
         clauses.append(f"raises an exception in {_join_names(names)}")
     return f"{result.model} {', and '.join(clauses)}"

@@ -158,6 +158,8 @@ def _format_violation(result: SearchOutcome) -> str:
                 else "no @ends method marks the state as terminal"
             )
             return f"{model} deadlocks {after}: no action is enabled, and {ends}"
+        case "stuck":
+            return f"{model} gets stuck {after}: {dict(finding.arguments)['process']} can never go on"
         case "initial":
             return f"{model} violates {finding.name}: the abstract model does not allow its initial state"
         case "refines":

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.search.property_verdicts import PropertyVerdict
+from dscheck.checker.traces.finding import STUCK
 from dscheck.common.files import make_relative
 from dscheck.common.report.junit import list_case_facts, render_suite
 from dscheck.common.report.tree import Check
@@ -37,6 +38,8 @@ def _list_test_cases(result: Result) -> Iterator[Check]:
         yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
     if result.request.deadlock:
         yield Check("deadlock", _find_problem(result, "deadlock"))
+    if result.finding is not None and result.finding.kind == STUCK:
+        yield Check(result.finding.name, ("failure", result.sentence()))
 
 
 def _build_case(result: Result, entry: PropertyVerdict) -> Check:

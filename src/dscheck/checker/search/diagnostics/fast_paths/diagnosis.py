@@ -111,5 +111,5 @@ current_diagnosis: ContextVar[Diagnosis | None] = ContextVar("the diagnosis of `
 
 def _is_main_search() -> bool:
     """Return False in a search that only serves another one."""
-    auxiliary = (phases.WALKS, phases.WARNINGS)
+    auxiliary = (phases.WALKS, phases.LINT)
     return not any(phases.is_audit(name) or name in auxiliary for name in list_running_phases())

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
@@ -20,10 +20,8 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 
-MAX_STATES: Final = 20_000
+MAX_STATES: Final = 300_000
 """A larger graph is not built, even on request."""
-_STATE_WORK: Final = 6e-6
-_TRANSITION_WORK: Final = 3e-6
 
 Location = tuple[tuple[tuple[str, ...], Position], ...]
 """That of each task; empty once the process is done."""
@@ -54,18 +52,15 @@ def create_projection(slots: Collection[int]) -> Callable[[State], Hashable]:
     return itemgetter(*sorted(slots)) if slots else lambda _: ()
 
 
-def estimate_work(states: int, transitions: int) -> float:
-    """Return the work of building and analysing a graph; see rules/audits/allowance.py."""
-    return _STATE_WORK * states + _TRANSITION_WORK * transitions
-
-
 class ProcessGraph:
     def __init__(self, system: System, search: Search, report: Report) -> None:
         """`search` must have all the states of `report`, without a reduction."""
         self.system, layout, slots = system, system.model.layout, system.encoding.slots
-        count = sum(report.stored)
-        self.expanded = count - report.stored[-1] if report.stop == "depth" else count
-        """The states from this number on are at the limit of the depth."""
+        self.search, count = search, sum(report.stored)
+        self.expanded = {"exhausted": count, "depth": count - report.stored[-1]}.get(
+            report.stop, sum(report.stored[:-2])
+        )
+        """The states from this number on are at a limit of the search."""
         self._width = len(list(slots.all()))
         self.states = [pad_state(state, self._width) for state in search.list_states(count)]
         self.slots = {place: slots[place].number for place in layout.processes.places}
@@ -164,10 +159,11 @@ class ProcessGraph:
                 pending += self._predecessors[index]
 
 
-def search_again(system: System, depth: int | None) -> ProcessGraph | None:
-    """Return the graph after a search that has not kept it; None if it is too large without a reduction."""
-    system.disable_symmetry()
+def search_unreduced(system: System, starts: Sequence[State], **limits: Any) -> tuple[Search, Report]:
+    """Search for a graph. `limits` are as for `Search.breadth_first`."""
     abstract = None if system.spec is None else (system.spec.rules, system.spec, system.spec.initial)
-    search = Search(system.rules, system, system.initial, spec=abstract, direct=system.direct)
-    report = search.breadth_first(depth=depth, states=MAX_STATES + 1)
-    return ProcessGraph(system, search, report) if report.stop in ("exhausted", "depth") else None
+    search = Search(system.rules, system, list(map(list, starts)), spec=abstract, direct=system.direct)
+    report = search.breadth_first(**limits)
+    if report.stop == "interrupted":
+        raise KeyboardInterrupt
+    return search, report
