@@ -54,7 +54,7 @@ _COMMANDS_BY_TASK: Final = {
     "Test a running application, server or database": {
         "record": (
             "Run an application or a database under faults, and record it.",
-            "etcd --fault kill --verify",
+            "etcd --fault kill",
         ),
         "matrix": ("Show which anomalies each isolation level of a database permits.", "sqlite"),
     },

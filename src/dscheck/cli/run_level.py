@@ -1,69 +1,74 @@
-"""A remark in the report of `dscheck verify FOLDER` on the level that the recorded run had requested.
+"""`dscheck verify FOLDER`: checks a saved run at the level that it was recorded for.
 
-Without `--consistency`, `verify` checks the strongest level. That may be more than the system promised: a run
-that was recorded at read committed is seldom strictly serializable. The verdict stays, but the report adds:
-
-    the run asked for read-committed, which holds; to check that level, use --consistency read-committed
+For a bare history, `verify` checks the strongest level. That is often more than the system has promised: a
+run that was recorded at read committed is seldom strictly serializable.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.stored import RUN
-from dscheck.common.verdict import Verdict
-from dscheck.consistency.levels import resolve
+from dscheck.common.stored import PLAN, RUN
+from dscheck.consistency.levels import resolve, split_levels
+from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
+from dscheck.consistency.verify import run
+from dscheck.harness.plan import PLAN_FILE
+from dscheck.histories.history import History
+from dscheck.histories.reading import read
 from dscheck.recording.systems import SYSTEMS, load_system_class
-from dscheck.simulation.recorded_check import find_consistency_name
+from dscheck.simulation.recorded_check import Claim, check_claim, find_consistency_name
 
 
-def remark_on_run_level(result: Verification, folder: Path) -> Verification:
-    """Return the result with the remark, unless the run's level is among those that decided the verdict.
+def check_folder(folder: Path, request: Request, on_read: Callable[[History], None]) -> Verification:
+    """Check the history in a folder as `record` or `simulate` did.
 
-    In `run.json`, `level` is the name that the user gave, and `consistency`, if present, is that level as
-    `--consistency` accepts it. If the file is missing or damaged, there is no remark.
+    If its description is missing or damaged, the history is checked like any other.
     """
     try:
-        run = RUN.read(folder / "run.json", {"system": str, "level": str}, "record again")
+        levels, claimed = _read_levels(folder)
     except DscheckError:
-        return result
-    name, level = _find_level(run)
-    if not level or level in result.requested_levels:
-        return result
-    remark = f"the run asked for {run['level']}"
-    if level != run["level"]:
-        remark += f" ({level})"
-    if checked := next((one for one in result.level_results if one.level == level), None):
-        state = f"is {checked.verdict}"
-        if checked.verdict is Verdict.HOLDS:
-            state = "was not tested" if checked.vacuous else "holds"
-        if state == "holds" and result.history.metadata.has_whole_final_reads:
-            # The run ended with reads of all data. Requesting the level also compares those with the writes.
-            remark += f", which holds apart from any lost write; to check both, use --consistency {name}"
-        else:
-            remark += f", which {state}; to check that level, use --consistency {name}"
-    return replace(result, remarks=(*result.remarks, remark))
+        return run([folder], request, on_read)
+    request = replace(request, consistency=levels)
+    if claimed is None:
+        return run([folder], request, on_read)
+    history = read(folder, **request.reader_options)
+    on_read(history)
+    promised = history.metadata.promised_level  # a level, or SYSTEM:MODE
+    known = filter(_is_level, (*claimed, promised, promised.rpartition(":")[2]))
+    return check_claim(history, Claim(next(known, None), "the run declares no consistency level"), request)
 
 
-def _find_level(run: dict[str, Any]) -> tuple[str, str]:
-    """Return the run's level as `--consistency` accepts it, and dscheck's own name for that level.
+def _read_levels(folder: Path) -> tuple[tuple[str, ...], list[str] | None]:
+    """Return the levels that the run requested, and the possible names of the one that its system claims.
 
-    They differ for a database's names: `postgres:repeatable-read` is `snapshot-isolation`. Both are empty if
-    the level is unknown.
+    A node program of `simulate` has no system.
     """
-    name = run.get("consistency")
-    if not name:  # derive it from the system, which is stored with its version: "PostgreSQL 15.4"
-        product = run["system"].partition(" ")[0].lower().replace("postgresql", "postgres")
-        is_built_in = product in SYSTEMS
-        name = (
-            find_consistency_name(load_system_class(product), run["level"]) if is_built_in else run["level"]
-        )
-    if isinstance(name, str):
-        with suppress(DscheckError):
-            return name, resolve(name)[0]
-    return "", ""
+    if (folder / "run.json").is_file():
+        shape = {"system": str, "level": str, "consistency?": (str, None), "requested_levels?": [str]}
+        stored = RUN.read(folder / "run.json", shape, "record again")
+        return tuple(split_levels(stored.get("requested_levels", ()))), [_find_claim(stored)]
+    plan = PLAN.read(folder / PLAN_FILE, {"consistency": [str]}, "simulate again")
+    return tuple(split_levels(plan["consistency"])), [] if "system" in plan else None
+
+
+def _find_claim(stored: dict[str, Any]) -> str:
+    """In `run.json`, `level` is the system's mode, and any `consistency` the level that it claims."""
+    if name := stored.get("consistency"):
+        return str(name)
+    # The system is stored with its version: "PostgreSQL 15.4".
+    product = stored["system"].partition(" ")[0].lower().replace("postgresql", "postgres")
+    if product in SYSTEMS:
+        return find_consistency_name(load_system_class(product), stored["level"]) or ""
+    return str(stored["level"])
+
+
+def _is_level(name: str) -> bool:
+    with suppress(DscheckError):
+        return bool(name and resolve(name))
+    return False

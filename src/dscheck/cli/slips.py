@@ -25,7 +25,7 @@ _FOREIGN_COMMANDS: Final = {
     "explore MODEL --walks": "run walk fuzz",
     "verify HISTORY": "check analyze analyse elle knossos validate",
     "simulate WORKLOAD -- ./node": "test maelstrom",
-    "record SYSTEM --verify": "test test-all jepsen",
+    "record SYSTEM": "test test-all jepsen",
     "step MODEL": "repl serve debug",
     "new FILE": "init create",
     "guide": "help doc docs man",

@@ -19,15 +19,19 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 from typing import Final
 
-from dscheck.common.account import Doubt, Exercise
+from dscheck.common.account import Doubt, Exercise, name_doubt
 from dscheck.common.option_names import format_option
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.plan import SECOND
 from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import meanings
 
-NO_FINAL_READ: Final = "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
-_FEW_WRITES: Final = 20
+NO_FINAL_READ: Final = Doubt(
+    "the workload has no final read, so lost data may have gone unnoticed",
+    "define `finish`, or a method with @eventually",
+    name="no-final-read",
+)
+ENOUGH_WRITES: Final = 20
 _JSON_STRING: Final = rb'"(?:[^"\\]|\\.)*+"'
 _EVENT: Final = re.compile(
     rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"final":true)?(?:,"f":(%s))?'
@@ -46,7 +50,24 @@ def suggest_waiting() -> str:
 
 def explain_failed_step(name: str, error: str) -> Doubt:
     """Return the doubt for a `@step` method of the user's system that has failed every time."""
-    return Doubt(f"the step {name} never succeeded (last error: {error})", "fix the cause, or run for longer")
+    reason = f"the step {name} never succeeded (last error: {error})"
+    return doubt_fault(name, reason, "fix the cause, or run for longer")
+
+
+def doubt_fault(fault: str, reason: str, remedy: str) -> Doubt:
+    """Return the doubt for a fault that was requested, and has tested nothing."""
+    return Doubt(reason, remedy, name=name_doubt("untested-fault", *fault.split(":")))
+
+
+def doubt_function(function: str, reason: str, remedy: str) -> Doubt:
+    """Return the doubt for a function that was called, and has never succeeded."""
+    return Doubt(reason, remedy, name=name_doubt("never-succeeded", function))
+
+
+def doubt_timeouts(function: str, reason: str) -> Doubt:
+    """Return the doubt for requests that got no answer, although no fault explains that."""
+    remedy = "look for a deadlock or an overload"
+    return Doubt(f"{reason} without any fault", remedy, name=name_doubt("timeouts", function))
 
 
 def count_outcomes(lines: Iterable[bytes]) -> dict[str, dict[str, int]]:
@@ -103,22 +124,25 @@ def list_exercises(
         yield Exercise(f"{name} fault", len(injections), counts)
 
 
-def warn_of_few_writes(outcomes: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
-    """Yield a warning if few writes succeeded, and most did not. A transaction counts as a write.
-
-    If none succeeded, the account has a doubt instead.
-    """
+def count_writes(outcomes: Mapping[str, Mapping[str, int]]) -> tuple[int, int]:
+    """Return the numbers of acknowledged writes and of all writes. A transaction counts as a write."""
     known = meanings(outcomes)
     writes = [
         counts
         for name, counts in outcomes.items()
         if name == "txn" or (name in known and known[name].effect is Effect.WRITE)
     ]
-    acknowledged, total = sum(one["ok"] for one in writes), sum(sum(one.values()) for one in writes)
-    if 0 < acknowledged < min(_FEW_WRITES, total / 2):
-        yield (
-            f"only {acknowledged} of {total:,} writes succeeded, so a lost one may have gone unnoticed: "
-            "run for longer, or with fewer faults"
+    return sum(one["ok"] for one in writes), sum(sum(one.values()) for one in writes)
+
+
+def find_few_writes(outcomes: Mapping[str, Mapping[str, int]]) -> Iterator[Doubt]:
+    """Yield a doubt if few writes succeeded, and most did not. If none succeeded, there is another."""
+    acknowledged, total = count_writes(outcomes)
+    if 0 < acknowledged < min(ENOUGH_WRITES, total / 2):
+        yield Doubt(
+            f"only {acknowledged} of {total:,} writes succeeded, so a lost one may have gone unnoticed",
+            "run for longer, or with fewer faults",
+            name="few-writes",
         )
 
 
@@ -126,4 +150,5 @@ def find_unrecovered_faults(injections: Iterable[Injection]) -> Iterator[Doubt]:
     """Yield a doubt for each fault that ran alone and struck, and after which no call succeeded."""
     for injection in injections:
         if injection.is_unrecovered:
-            yield Doubt(f"no operation succeeded after the fault {injection.step.fault}", suggest_waiting())
+            reason = f"no operation succeeded after the fault {injection.step.fault}"
+            yield Doubt(reason, suggest_waiting(), name="no-recovery")

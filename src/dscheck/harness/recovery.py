@@ -10,8 +10,7 @@ that time out contradict nothing. So after the last fault, `Recovery.run`:
   3. stops the clients, and waits until the nodes are healthy and the replicas have had time to catch up;
   4. takes the final reads: it reads all data from each node, and retries after errors.
 
-If one of these does not succeed in time, that proves no violation. It gives a doubt or, in mild cases, a
-warning.
+If one of these does not succeed in time, that proves no violation. It gives a doubt.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from dataclasses import dataclass
 from itertools import cycle
 from typing import Final
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Deadline, Environment, Fault, Unanswered
 from dscheck.harness.plan import SECOND
@@ -224,23 +223,26 @@ class Recovery:
         if not self._nodes.list_failed():  # a failed node is a violation, and the likely cause of these
             doubts = [*self._find_unavailability(), *doubts, *self._find_stuck_nodes()]
         return Account(
-            assumptions=tuple(assumptions), untested=tuple(doubts), warnings=tuple(self._find_warnings())
+            assumptions=tuple(assumptions), untested=tuple(doubts), left_out=tuple(self._list_omissions())
         )
 
     def _find_unavailability(self) -> Iterator[Doubt]:
+        remedy = suggest_waiting()
         if not self._list_present():
-            yield Doubt("no node was running at the end of the run", "let the steps keep one running")
+            reason = "no node was running at the end of the run"
+            yield Doubt(reason, "let the steps keep one running", name="no-node")
         for name in self._silent_nodes:
-            yield Doubt(f"{name} did not respond at the end of the run", suggest_waiting())
-        if self._had_faults:
-            for function, error in self._load.list_unrecovered().items():
-                last_error = f" (last error: {error})" if error else ""
-                yield Doubt(f"no {function} succeeded after the last fault{last_error}", suggest_waiting())
-            if self._lacks_leader and self._rules.has_final_read:
-                reason = "the nodes agreed on no leader after the last fault, so no read counts as final"
-                yield Doubt(reason, suggest_waiting())
+            reason = f"{name} did not respond at the end of the run"
+            yield Doubt(reason, remedy, name=name_doubt("silent-node", name))
+        when = "after the last fault" if self._had_faults else "at the end of the run"
+        for function, error in self._load.list_unrecovered().items():
+            reason = f"no {function} succeeded {when}" + (f" (last error: {error})" if error else "")
+            yield Doubt(reason, remedy, name=name_doubt("failing-at-end", function))
+        if self._lacks_leader:
+            effect = ", so no read counts as final" if self._rules.has_final_read else ""
+            yield Doubt(f"the nodes agreed on no leader {when}{effect}", remedy, name="no-leader")
         if not self._have_calls_ended:
-            yield Doubt("a call of the workload never ended", suggest_waiting())
+            yield Doubt("a call of the workload never ended", remedy, name="endless-call")
 
     @property
     def _lacks_leader(self) -> bool:
@@ -250,31 +252,29 @@ class Recovery:
     def _find_unread_data(self) -> Iterator[Doubt]:
         if self._rules.has_final_read and not self._has_read_enough():
             for name in self._list_unread() or self._list_present():
-                yield Doubt(
-                    self._describe_unread(name), f"lost data may have gone unnoticed: {suggest_waiting()}"
-                )
+                reason = f"the final read of {name} did not complete: {self._get_read_error(name)}"
+                remedy = f"lost data may have gone unnoticed: {suggest_waiting()}"
+                yield Doubt(reason, remedy, name="incomplete-final-read")
 
-    def _describe_unread(self, name: str) -> str:
-        error = self._load.final_reads.errors.get(name, "no reply")
-        return f"the final read of {name} did not complete: {error}"
+    def _get_read_error(self, name: str) -> str:
+        return self._load.final_reads.errors.get(name, "no reply")
 
     def _find_stuck_nodes(self) -> Iterator[Doubt]:
         """No consistency level forbids ignoring requests, so that is only a doubt."""
         remedy = f"look for a deadlock{self._load.advice_on_answers}"
         for node, request, sent in self._list_unanswered():
             if sent >= MIN_IGNORED:
-                yield Doubt(f"{node} answered no {request} during recovery ({sent} sent)", remedy)
+                reason = f"{node} answered no {request} during recovery ({sent} sent)"
+                yield Doubt(reason, remedy, name=name_doubt("unanswered", request))
 
-    def _find_warnings(self) -> Iterator[str]:
-        """Yield the milder cases of the doubts above, which leave the verdict as it is."""
-        if not self._had_faults:
-            for function, error in self._load.list_unrecovered().items():
-                yield f"every {function} failed at the end of the run" + (f": {error}" if error else "")
-        if self._lacks_leader and not (self._had_faults and self._rules.has_final_read):
-            yield "the nodes agreed on no leader at the end of the run"
+    def _list_omissions(self) -> Iterator[Omission]:
+        """Yield what a correct system may leave open: a follower may refuse clients, or drop a request."""
         if self._rules.has_final_read and self._has_read_enough():
-            yield from map(self._describe_unread, self._list_unread())
+            for node in self._list_unread():
+                reason = f"it did not complete: {self._get_read_error(node)}"
+                yield Omission(f"the final read of {node}", 1, reason, name=name_doubt("unread-node", node))
         if not self._nodes.list_failed():
             for node, request, sent in self._list_unanswered():
                 if sent < MIN_IGNORED:
-                    yield f"{node} ignored its last {request} of the run"
+                    name = name_doubt("unanswered", request)
+                    yield Omission(f"the last {request} to {node}", 1, "it was ignored", name=name)

@@ -95,7 +95,7 @@ class Harness:
     def build_partial_account(self) -> Account:
         """Return the account of a run that a finding has ended. A time limit may have decided that."""
         when = "before its final reads" if self.recovery_time is None else "in its recovery phase"
-        doubt = Doubt(f"a finding ended the run {when}")
+        doubt = Doubt(f"a finding ended the run {when}", name="ended-early")
         return Account(assumptions=self.recovery.build_account().assumptions, untested=(doubt,))
 
     def build_account(self) -> Account:

@@ -13,13 +13,21 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from shutil import copyfileobj
 from typing import Any, Final
 
-from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.account import Account, Doubt, Exercise, parse_accepted
 from dscheck.common.files import atomic_write
-from dscheck.harness.account import count_outcomes, explain_failed_step, list_exercises, warn_of_few_writes
+from dscheck.harness.account import (
+    count_outcomes,
+    doubt_fault,
+    doubt_function,
+    explain_failed_step,
+    find_few_writes,
+    list_exercises,
+)
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.run import Harness
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
@@ -27,10 +35,14 @@ from dscheck.recording.attempts import Attempts
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import suggest_remedy
 from dscheck.recording.load import RealLoad
+from dscheck.recording.systems.system import System
+from dscheck.recording.workloads.workload import Workload
 
 _PADDING: Final = "x-padding"
 _RESERVED_BYTES: Final = 4_000
-_UNFINISHED: Final = Doubt("the run has not ended, or was killed before its final checks", "record again")
+_UNFINISHED: Final = Doubt(
+    "the run has not ended, or was killed before its final checks", "record again", name="unfinished-run"
+)
 
 
 def build_account(
@@ -63,9 +75,16 @@ def build_account(
     )
     if was_cut_short:
         return calls + harness.build_partial_account()
-    doubts = () if has_failure else tuple(_find_ineffective_faults(injections, commands))
-    warnings = () if has_failure else tuple(warn_of_few_writes(outcomes))
-    return calls + harness.build_account() + Account(untested=doubts, warnings=warnings)
+    doubts = [*_find_ineffective_faults(injections, commands), *find_few_writes(outcomes)]
+    if not faults:
+        doubts += load.find_timeouts()
+    return calls + harness.build_account() + Account(untested=() if has_failure else tuple(doubts))
+
+
+def list_declared_doubts(*classes: type[System | Workload]) -> tuple[str, ...]:
+    """Return the names of the doubts that a system's and a workload's classes accept."""
+    declared = (parse_accepted(cls.accepted_doubts, f"{cls.__name__}.accepted_doubts") for cls in classes)
+    return tuple(chain.from_iterable(declared))
 
 
 def _find_failing_functions(outcomes: Mapping[str, Mapping[str, int]], attempts: Attempts) -> Iterator[Doubt]:
@@ -80,7 +99,7 @@ def _find_failing_functions(outcomes: Mapping[str, Mapping[str, int]], attempts:
     for name in [*without_success, *other_kinds]:
         error = errors.get(name)
         remedy = f"fix the cause and record again (last error: {error})" if error else "record again"
-        yield Doubt(f"no {name} succeeded", remedy)
+        yield doubt_function(name, f"no {name} succeeded", remedy)
 
 
 def _find_ineffective_faults(
@@ -93,12 +112,14 @@ def _find_ineffective_faults(
             yield explain_failed_step(name, errors[-1])
         else:
             remedy = "fix what `record` reported about it" if name in commands else suggest_remedy(name)
-            yield Doubt(f"the fault {name} never took effect", remedy if injections else "record again")
+            reason = f"the fault {name} never took effect"
+            yield doubt_fault(name, reason, remedy if injections else "record again")
 
 
 def redact_account(account: Account, redact: Callable[[str], str]) -> Account:
-    doubts = (Doubt(redact(doubt.reason), redact(doubt.remedy)) for doubt in account.untested)
-    return replace(account, untested=tuple(doubts), warnings=tuple(map(redact, account.warnings)))
+    doubts = (replace(one, reason=redact(one.reason), remedy=redact(one.remedy)) for one in account.untested)
+    omissions = (replace(one, reason=redact(one.reason)) for one in account.left_out)
+    return replace(account, untested=tuple(doubts), left_out=tuple(omissions))
 
 
 def build_initial_header(header: Mapping[str, Any]) -> dict[str, Any]:

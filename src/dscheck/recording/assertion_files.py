@@ -19,9 +19,10 @@ from dataclasses import dataclass
 from glob import glob
 from itertools import count
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from threading import Lock, Thread
 from typing import Final
+
+from dscheck.common.launching.access import create_work_folder
 
 with suppress(ImportError):  # Windows lacks it
     import fcntl
@@ -152,8 +153,8 @@ current_files: Final = ContextVar[AssertionFiles | None]("assertion_files", defa
 @contextmanager
 def collect_assertions() -> Iterator[AssertionFiles]:
     """Give a file to each server that is started within the block."""
-    with TemporaryDirectory(prefix="dscheck-") as name, closing(AssertionFiles(Path(name))) as files:
-        Path(name).chmod(0o755)  # servers may run as another user
+    with create_work_folder() as folder, closing(AssertionFiles(folder)) as files:
+        folder.chmod(0o755)  # servers may run as another user
         token = current_files.set(files)
         try:
             yield files

@@ -31,8 +31,11 @@ class _Entry(Structure):
 
     _fields_ = (
         ("name", c_wchar * _MAX_NAME_CHARS),
-        ("has_succeeded", c_bool),
-        ("has_failed", c_bool),
+        ("successes", c_int64),
+        ("failures", c_int64),
+        ("all_timeouts", c_int64),
+        ("stalls", c_int64),
+        ("last_stall", c_int64),
         ("has_succeeded_in_recovery", c_bool),
         ("has_failed_in_recovery", c_bool),
         ("timeouts", c_int64),
@@ -40,8 +43,14 @@ class _Entry(Structure):
         ("error", c_wchar * _MAX_ERROR_CHARS),
     )
     name: str
-    has_succeeded: bool
-    has_failed: bool
+    successes: int
+    failures: int
+    all_timeouts: int
+    """The number of calls that timed out after the first success."""
+    stalls: int
+    """The same, but calls that overlap count once."""
+    last_stall: int
+    """The time at which the last of those ended."""
     has_succeeded_in_recovery: bool
     has_failed_in_recovery: bool
     timeouts: int
@@ -55,7 +64,7 @@ class Attempts(Structure):
     """A hash table with linear probing, keyed by kind of operation.
 
     It has no lock. Flags only change from false to true, so concurrent writers cannot undo each other's. A
-    race may lose an update of `timeouts`, which only needs to be approximate.
+    race may lose an update of a count, which only needs to be approximate.
     """
 
     _fields_ = (("_entries", _Entry * _CAPACITY), ("is_recovering", c_bool))
@@ -67,7 +76,7 @@ class Attempts(Structure):
     def record_success(self, names: Iterable[str]) -> None:
         for name in names:
             entry = self._find_entry(name)
-            entry.has_succeeded = True
+            entry.successes += 1
             if self.is_recovering:
                 entry.has_succeeded_in_recovery = True
 
@@ -75,9 +84,31 @@ class Attempts(Structure):
         """Record a definite failure or an indeterminate outcome for each of these kinds of operation."""
         for name in names:
             entry = self._find_entry(name)
-            entry.error, entry.has_failed = error[:_MAX_ERROR_CHARS], True
+            entry.error, entry.failures = error[:_MAX_ERROR_CHARS], entry.failures + 1
             if self.is_recovering:
                 entry.has_failed_in_recovery = True
+
+    def record_timeout(self, name: str, start: int, end: int, error: BaseException) -> None:
+        """Count a failed call if its error is a timeout, and the system is known to handle such calls."""
+        entry = self._find_entry(name)
+        if entry.successes and _is_timeout(error):
+            entry.all_timeouts += 1
+            if start >= entry.last_stall:
+                entry.stalls, entry.last_stall = entry.stalls + 1, end
+
+    def count_frequent_timeouts(self, min_stalls: int) -> dict[str, int]:
+        """Return the kinds of which a tenth of the calls timed out, at several times, with those counts.
+
+        A busy machine may stall all clients now and then, which must not change a verdict.
+        """
+        return {
+            entry.name: entry.all_timeouts
+            for entry in self._entries
+            if entry.stalls >= min_stalls and 10 * entry.all_timeouts >= entry.successes + entry.failures
+        }
+
+    def count_outcomes(self) -> dict[str, dict[str, int]]:
+        return {one.name: {"ok": one.successes, "failed": one.failures} for one in self._entries if one.name}
 
     def record_reply(self, name: str, start: int, error: BaseException | None) -> None:
         """Record whether a call of the recovery phase, which began at `start`, was answered in time.
@@ -88,7 +119,7 @@ class Attempts(Structure):
         entry = self._find_entry(name)
         if start < entry.last_answered:  # a later call was answered, so this one is outdated
             return
-        if any(isinstance(cause, TimeoutError) for cause in _list_causes(error)):
+        if _is_timeout(error):
             entry.timeouts += 1
         else:
             entry.timeouts, entry.last_answered = 0, start
@@ -99,9 +130,7 @@ class Attempts(Structure):
 
     def never_succeeded(self) -> dict[str, str]:
         """Return the kinds that have only failed, each with its last error."""
-        return {
-            entry.name: entry.error for entry in self._entries if entry.has_failed and not entry.has_succeeded
-        }
+        return {entry.name: entry.error for entry in self._entries if entry.failures and not entry.successes}
 
     def list_errors(self) -> dict[str, str]:
         """Return the last error of each kind that has had one."""
@@ -112,7 +141,7 @@ class Attempts(Structure):
 
     def failing_since_recovery(self) -> dict[str, str]:
         """Return the kinds that once succeeded, but only failed in the recovery phase, with the error."""
-        failed = (entry for entry in self._entries if entry.has_succeeded and entry.has_failed_in_recovery)
+        failed = (entry for entry in self._entries if entry.successes and entry.has_failed_in_recovery)
         return {entry.name: entry.error for entry in failed if not entry.has_succeeded_in_recovery}
 
     def _find_entry(self, name: str) -> _Entry:
@@ -126,6 +155,10 @@ class Attempts(Structure):
             if entry.name == name:
                 return entry
         return _Entry()
+
+
+def _is_timeout(error: BaseException | None) -> bool:
+    return any(isinstance(cause, TimeoutError) for cause in _list_causes(error))
 
 
 def _list_causes(error: BaseException | None) -> Iterator[BaseException]:

@@ -13,7 +13,7 @@ A client's node is its number modulo the number of nodes. With 8 clients and 3 n
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
 from itertools import count
@@ -22,9 +22,12 @@ from random import Random
 from threading import Event
 from typing import Final
 
+from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
+from dscheck.harness.account import ENOUGH_WRITES, count_writes, doubt_timeouts
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
+from dscheck.harness.recovery import MIN_IGNORED
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.assertions.final_checks import FinalChecks
 from dscheck.recording.assertions.workload import WorkloadAssertions, has_final_phase
@@ -36,6 +39,7 @@ from dscheck.recording.runtime import monotonic
 from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
 from dscheck.recording.workloads.workload import (
+    WRITING_TRANSACTION,
     Client,
     Progress,
     Workload,
@@ -93,6 +97,11 @@ class SessionLoad(Load):
         """Return the last error of each kind of call, or else that of a request that was not recorded."""
         other = {"request": self.progress.last_error} if self.progress.last_error else {}
         return self.progress.attempts.list_errors() or other
+
+    def find_timeouts(self) -> Iterator[Doubt]:
+        """Yield the doubts of a run without faults, in which nothing excuses a missing reply."""
+        for kind, number in self.progress.attempts.count_frequent_timeouts(MIN_IGNORED).items():
+            yield doubt_timeouts(kind, f"the system let {number:,} {kind} requests time out")
 
     def count_successes(self) -> int:
         return self.progress.count_successes()
@@ -192,6 +201,14 @@ class RealLoad(SessionLoad):
 
     def start(self) -> None:
         self.clients.start(range(1, self._client_count + 1))
+
+    def lacks_writes(self) -> bool:
+        """Whether the run would get the doubt about few writes, or nearly so, if it ended now."""
+        outcomes = self.progress.attempts.count_outcomes()
+        if transactions := outcomes.get(WRITING_TRANSACTION):
+            outcomes["txn"] = transactions
+        acknowledged, total = count_writes(outcomes)
+        return 0 < acknowledged < min(ENOUGH_WRITES, 2 * (total - acknowledged))
 
     def raise_failure(self) -> None:
         if failure := self.clients.failure or self._readers.failure:

@@ -122,7 +122,7 @@ class RealNodes(Nodes):
             )
         else:
             reason = f"{self._system.name} did not become healthy, so {step.fault} was not injected"
-            self.interruption = Doubt(reason, suggest_waiting())
+            self.interruption = Doubt(reason, suggest_waiting(), name="unhealthy")
 
     def find_leader(self, step: FaultStep) -> str:
         """Return the leader. If the system has none, the step's first node, a random one, takes its place."""
@@ -217,7 +217,8 @@ class RealNodes(Nodes):
                 yield
         except HealError as error:
             remedy = "the fault may still be in effect: heal it by hand, and record again"
-            self.interruption, self.is_healed, fault.has_struck = Doubt(str(error), remedy), False, False
+            self.interruption = Doubt(str(error), remedy, name="unhealed-fault")
+            self.is_healed = fault.has_struck = False
 
     def _run_own_strike(self, command: CommandFault, fault: Fault, rng: Random) -> None:
         fault.has_struck = command.strike(self._system, self._recorder, rng, self._report, self._timeout)
@@ -249,5 +250,6 @@ class RealNodes(Nodes):
             return failures
         if failures and not self.interruption:
             reason = f"{failures[0].sentence}, unless a fault's command did"
-            self.interruption = Doubt(reason, "to crash a node that dscheck started, use --fault kill")
+            remedy = "to crash a node that dscheck started, use --fault kill"
+            self.interruption = Doubt(reason, remedy, name="stopped-node")
         return []

@@ -14,18 +14,20 @@ The system under test is called `database` here, whatever its kind.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 from dscheck._compat import aliases
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, parse_accepted
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import create_folder
+from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.platforms import require_posix
-from dscheck.common.redaction import redact
+from dscheck.common.redaction import mask_folder, redact
 from dscheck.common.stored import RUN
 from dscheck.harness.account import NO_FINAL_READ
 from dscheck.harness.environment import Environment
@@ -39,6 +41,7 @@ from dscheck.recording import load as real_load
 from dscheck.recording.accounting import (
     build_account,
     build_initial_header,
+    list_declared_doubts,
     redact_account,
     store_account,
 )
@@ -84,9 +87,21 @@ _METADATA_FILE: Final = "run.json"
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
 _UNREPORTED_EXTRA_SECONDS: Final = 10
 """A plan may outlast `Run.seconds` by this much before the user gets a message about it."""
-_ABORTED: Final = Doubt("an error or an interrupt ended the run", "record again")
+_ABORTED: Final = Doubt("an error or an interrupt ended the run", "record again", name="unfinished-run")
+_MAX_EXTENSION: Final = 10 * SECOND
+"""A run without faults goes on for up to so long, until enough of its writes have succeeded."""
 _FILL_INTERVAL: Final = SECOND // 4
 _RETRY_INTERVAL: Final = 20 * MILLISECOND
+
+
+class _UncheckedHistory(Path):
+    """The result of `Run.record`. A plain path is true, so `assert run.record(...)` would always pass."""
+
+    def __bool__(self) -> NoReturn:
+        raise DscheckError("a recording is not a verdict: write `dscheck.verify(run.record(...)).check()`")
+
+    def with_segments(self, *segments: Any) -> Path:  # type: ignore[override]
+        return Path(*segments)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,7 +136,9 @@ class Run:
     nodes: int = 0
     """The number of nodes; 0 means the system's default."""
     allow_vacuous: bool = False
-    """Accept a run in which a function or the final read never succeeded, or a fault never took effect."""
+    """Accept all doubts, as that a fault never took effect. The history stores this for its check."""
+    accept: str | Iterable[str] = ()
+    """The names of the doubts to accept. The history stores them for its check."""
     program: str | Path | None = None
     """The server's executable or its folder; by default the one on the PATH."""
     start_timeout: float | None = None
@@ -130,26 +147,39 @@ class Run:
     """The time limit for the system to work again after a fault, in seconds; 30 by default."""
     server_settings: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
     """Settings of the servers that dscheck starts, by their own names, such as `{"fsync": "off"}`."""
+    env: Variables = field(default=(), repr=False, hash=False)
+    """Variables for the programs: a dict, or a list of `NAME` and `NAME=VALUE`."""
+    writable: Paths = ()
+    """Your files and folders that the programs may change."""
     plan: Plan | None = field(default=None, repr=False)
     """The faults to inject, from `read_plan`, instead of random ones. `faults` must name each of them."""
     model: str | None = None
     """The data type with which `dscheck replay` checks the run, as for `verify`. It is only saved."""
+    consistency: Sequence[str] = ()
+    """The levels that `dscheck verify FOLDER` checks instead of the system's. They are only saved."""
 
     @aliases.keywords({"told": "report"})
     def record(
-        self, into: Path, report: Callable[[str], None] = lambda text: None, *, numbered: bool = False
+        self,
+        into: Path,
+        report: Callable[[str], None] = lambda text: None,
+        *,
+        numbered: bool = False,
+        raise_on_violation: bool = True,
     ) -> Path:
-        """Record a history.
+        """Record a history, without checking it. In a test, write `dscheck.verify(run.record(...)).check()`.
 
         Args:
             into: The folder to create for the history, the logs, `plan.json` and `run.json`.
             report: Called with each progress message.
             numbered: Append the first unused number to the folder's name.
+            raise_on_violation: Raise if an assertion or a node fails. Otherwise only `verify` reports that.
 
         Returns:
-            The path of the history file.
+            The path of the history file. It has no truth value, since it is not a verdict.
 
         Raises:
+            AssertionError: If the run itself has shown a violation. The folder is complete.
             DscheckError: If the system does not start, or no operation succeeds.
         """
         require_posix("recording")
@@ -160,10 +190,12 @@ class Run:
         # Servers need not sync to disk in most runs, but a slow disk has an effect only if they do.
         syncs = any(fault.startswith(SLOW_DISK) for fault in self._built_in_faults)
         with (
+            grant(self.env, self.writable),
             limit_starts(self.start_timeout),
             collect_assertions() as files,
             closing(create_network(self._built_in_faults, self.database, nodes)) as network,
             create_folder(into, numbered) as folder,
+            _mask_secrets(folder),
             _announce_start_logs(folder, report),
             _tolerate_leftover_schema(folder, report),
             self.database.started(
@@ -196,11 +228,19 @@ class Run:
                     "network": network.description,
                     "level": database.level,
                     "consistency": _get_promised_level(database, self.workload),
+                    "requested_levels": list(self.consistency or filter(None, [self.workload.verify_level])),
                     **self._describe_settings(),
                     **outcome,
                 }
                 (folder / _METADATA_FILE).write_text(json.dumps(metadata, indent=2) + "\n", "utf-8")
-        return folder / HISTORY_FILE
+        if raise_on_violation and (violations := [*outcome[FINDINGS], *outcome[NODE_FAILURES]]):
+            raise AssertionError(f"{violations[0]['sentence']}\nfor the report: dscheck verify {folder}")
+        return _UncheckedHistory(folder / HISTORY_FILE)
+
+    @cached_property
+    def _acceptance(self) -> Account:
+        declared = list_declared_doubts(self.database, type(self.workload))
+        return Account(accepted=parse_accepted(self.accept), declared=declared)
 
     @property
     def _built_in_faults(self) -> list[str]:
@@ -236,6 +276,7 @@ class Run:
 
     def _validate(self) -> None:
         require_offered(self.database, self.workload)
+        _ = self._acceptance  # it raises for invalid names
         select_steps(
             self.database,
             (fault for fault in self.faults if isinstance(fault, str)),
@@ -357,22 +398,22 @@ class Run:
             account = Account(untested=tuple(inconclusive)) + build_account(
                 history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=was_cut_short
             )
-            warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
-            if self.faults:
-                account += Account(warnings=tuple(database._list_fault_warnings()))
             counts = load.assertions.count() + programs.counts
             if not (is_complete or was_cut_short):
-                counts += AssertionCounts(doubts=(_ABORTED,))
+                account += Account(untested=(_ABORTED,))
             if self.model:
                 counts += AssertionCounts(doubts=(MISSING_MODEL,))
             account += Account(exercised=tuple(counts.list_exercises()))
             if not (was_cut_short or failures):
                 account += programs.account + load.assertions.build_account()
-                account += Account(warnings=tuple(counts.list_warnings()))
-            account = redact_account(account, self._redact) + Account(
-                assumptions=load.assumptions,
-                warnings=tuple(warnings),
-                allow_vacuous=self.allow_vacuous and not inconclusive,
+                account += Account(untested=(*counts.find_unreached(), *self._doubt_faults(database, load)))
+            account = (
+                redact_account(account, self._redact)
+                + self._acceptance
+                + Account(
+                    assumptions=load.assumptions,
+                    allow_vacuous=self.allow_vacuous and not inconclusive,
+                )
             )
             store_account(account, history, failures, findings, counts.to_hints())
             self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))
@@ -389,6 +430,13 @@ class Run:
             NODE_FAILURES: [failure._asdict() for failure in failures],
             FINDINGS: [finding._asdict() for finding in findings],
         }
+
+    def _doubt_faults(self, database: System, load: RealLoad) -> Iterator[Doubt]:
+        """Yield the reasons why the damage of a fault may have gone unnoticed."""
+        if self.faults:
+            yield from database._list_fault_doubts()
+            if not load.has_final_phase:
+                yield NO_FINAL_READ
 
     def _run_plan(
         self,
@@ -427,6 +475,13 @@ class Run:
                 clock.schedule(clock.update() + _FILL_INTERVAL, fill)
 
         clock.schedule(clock.update() + _FILL_INTERVAL, fill)
+        if not self.faults:  # on a busy machine, a short run may have had little but conflicts
+            clock.advance(
+                max(0, duration + _MAX_EXTENSION - harness.elapsed),
+                lambda: (
+                    harness.nemesis.must_stop() or (harness.elapsed >= duration and not load.lacks_writes())
+                ),
+            )
         random_faults = () if self.plan else self._fault_names
         harness.run(nodes.draw_rounds(random_faults, harness, duration, self.seed), duration)
 
@@ -498,6 +553,18 @@ def build_header(system: System, workload: Workload, *, has_faults: bool) -> dic
         "one_node": count_nodes(system) == 1 and not is_users_server(system),  # a URL may lead to a cluster
     }
     return {**header, "hints": {**hints, **header.get("hints", {})}}
+
+
+@contextmanager
+def _mask_secrets(folder: Path) -> Iterator[None]:
+    """Mask the folder however the run ends, once the servers' logs are in it."""
+    try:
+        yield
+    finally:
+        try:
+            mask_folder(folder)
+        except OSError as error:
+            raise DscheckError(f"cannot mask the secrets in {folder}: {error.strerror}; delete it") from error
 
 
 @contextmanager

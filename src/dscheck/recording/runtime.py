@@ -13,8 +13,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Final
+
+from dscheck.common.launching.access import create_work_folder
 
 
 class Runtime:
@@ -45,8 +46,8 @@ class Runtime:
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
-        with TemporaryDirectory(prefix="dscheck-") as folder:
-            yield Path(folder)
+        with create_work_folder() as folder:
+            yield folder
 
     def read_version(self, program: Path, read: Callable[[Path], str]) -> str:
         """Return `read(program)`. That starts the program, so a simulation does it once for all its runs."""

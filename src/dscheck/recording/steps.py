@@ -16,7 +16,7 @@ import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any, Final
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
@@ -130,4 +130,5 @@ def call_step(
 def explain_unfinished(fault: Fault, problem: str) -> Doubt:
     """Return the doubt for a step that has left the system in an unknown state."""
     remedy = f"see the nodes' logs; if it needs more time, raise {format_option('start_timeout')}"
-    return Doubt(f"the step {fault.name} on {fault.detail} did not finish: {problem}", remedy)
+    reason = f"the step {fault.name} on {fault.detail} did not finish: {problem}"
+    return Doubt(reason, remedy, name=name_doubt("unfinished-step", fault.name))

@@ -37,7 +37,13 @@ from dscheck.simulation.levels import choose_levels, read_history, verify_at_lev
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory
 
-_RECORD_CALLS: Final = "let the workload make its requests within `client.call`, or with `client.run`"
+INCONCLUSIVE: Final = "inconclusive-check"
+"""The name of the doubt for a check that did not end."""
+_NO_CALL: Final = Doubt.of_vacuity(
+    "no call was recorded",
+    "let the workload make its requests within `client.call`, or with `client.run`",
+    name="no-call",
+)
 _FAILURE_PHRASES: Final = {
     "exit": "has a node that exited",
     "broken line": "has a node that broke the protocol",
@@ -57,12 +63,15 @@ class RunCheck:
     signature: frozenset[str] = frozenset()
     """What identifies the violation in other runs: the names of the anomalies, or the kind of the node's
     failure. It has no keys, values or times, since those change when steps are removed."""
-    reason: str = ""
-    remedy: str = ""
-    is_vacuous: bool = False
-    """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
+    doubt: Doubt | None = None
+    """Why it is undecided."""
     allowed: frozenset[str] = frozenset()
     """The anomalies of the signature that no requested level forbids."""
+
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
+        return bool(self.doubt and self.doubt.is_vacuity)
 
     def is_same_violation(self, other: RunCheck) -> bool:
         """Whether both runs have a forbidden anomaly in common."""
@@ -96,13 +105,13 @@ def conclude_check(run: Run, verification: Verification | None) -> RunCheck:
         phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
         return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
     if verification is None:
-        return _build_undecided(run, None, Doubt.of_vacuity("no call was recorded", _RECORD_CALLS))
+        return _build_undecided(run, None, _NO_CALL)
     if verification.verdict is Verdict.VIOLATED:
         return _build_violated(verification)
     if not verification.account.obstacle and (reason := _find_vacuity(verification)):
-        doubt = Doubt.of_vacuity(reason, "simulate for longer, or at a higher rate")
+        doubt = Doubt.of_vacuity(reason, "simulate for longer, or at a higher rate", name="too-few-calls")
         verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
-    if verification.verdict is Verdict.HOLDS:
+    if verification.verdict is Verdict.HOLDS and not run.limit:  # no option accepts a run that was cut short
         return RunCheck(verification.verdict, verification._predicate, verification)
     return _build_undecided(run, verification, _explain_undecided(verification))
 
@@ -145,25 +154,20 @@ def _find_vacuity(verification: Verification) -> str:
 def _explain_undecided(verification: Verification) -> Doubt:
     account = verification.account
     if verification.abort_reason:
-        return Doubt(verification.abort_reason)
+        return Doubt(verification.abort_reason, name=INCONCLUSIVE)
     result = next((one for one in verification.level_results if one.verdict is not Verdict.HOLDS), None)
     # Other runs can make up for a level that was not tested, but not for another that is undecided.
-    is_of_one_level = bool(account.doubts and account.doubts[0].level)
-    if result is None or (account.obstacle and not is_of_one_level):
-        return account.doubts[0] if account.doubts else Doubt(account.obstacle)
-    return Doubt(f"the check of {result.level} was inconclusive ({result.covered})")
+    doubts = account.open_doubts
+    if result is None or (account.obstacle and not (doubts and doubts[0].level)):
+        return doubts[0] if doubts else Doubt(account.obstacle, name=INCONCLUSIVE)
+    return Doubt(f"the check of {result.level} was inconclusive ({result.covered})", name=INCONCLUSIVE)
 
 
 def _build_undecided(run: Run, verification: Verification | None, doubt: Doubt) -> RunCheck:
-    if run.account.doubts:  # it reached a limit or did not recover
-        doubt = run.account.doubts[0]
-    # The remedies of other checks name options of `verify`.
-    remedy = doubt.remedy if verification is None or verification.datatype == ASSERTIONS else ""
-    return RunCheck(
-        Verdict.UNDECIDED,
-        "is undecided",
-        verification,
-        reason=doubt.reason,
-        remedy=remedy,
-        is_vacuous=doubt.is_vacuity,
-    )
+    if run.limit:
+        doubt = run.limit.doubt
+    elif own := run.account.open_doubts:  # such as that it did not recover
+        doubt = min(own, key=lambda one: one.is_vacuity)
+    elif verification and verification.datatype != ASSERTIONS:
+        doubt = replace(doubt, remedy="")  # it would name options of `verify`
+    return RunCheck(Verdict.UNDECIDED, "is undecided", verification, doubt=doubt)

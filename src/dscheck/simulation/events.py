@@ -88,7 +88,7 @@ class EventQueue(Clock):
         if monotonic() >= self._deadline:
             reason = f"the limit on real time ended the run after {self.now / SECOND:.1f} simulated seconds"
             remedy = f"look for a busy loop, or raise {format_option('recovery_timeout')}, which extends it"
-            raise RunEnded(Limit("time", Doubt(reason, remedy)))
+            raise RunEnded(Limit("time", Doubt(reason, remedy, name="real-time-limit")))
         self.now = time
 
 

@@ -83,7 +83,7 @@ def add_lost_writes(verification: Verification, history: History, levels: Sequen
     # The levels ignore real time, so replicas may let a write win over a later one. Among many runs that does
     # happen, and it must not count as the loss of the later write.
     durability = check_durability(interpret(history, Request()), levels, replicas_may_reorder=True)
-    # Only a definite loss is kept. The doubts and warnings are dropped, since these levels do not require
+    # Only a definite loss is kept. The doubts are dropped, since these levels do not require
     # replicas to converge.
     return Durability(durability.violation).add_to(verification)
 

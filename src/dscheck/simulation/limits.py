@@ -48,7 +48,7 @@ def explain_message_limit(messages: Sequence[Message], settings: Settings, laten
         return Failure("flood", node, f"{node} flooded the network: it sent {burst}")
     reason = f"the run reached the limit of {plural(settings.message_limit, 'message')}"
     remedy = f"look for messages that circulate forever, or raise {format_option('max_messages')}"
-    return Limit("messages", Doubt(reason, remedy))
+    return Limit("messages", Doubt(reason, remedy, name="message-limit"))
 
 
 def _compute_flood_size(limit: int, default_limit: int) -> int:
@@ -77,4 +77,5 @@ class OutputMeter:
             text = f"{node} flooded its output: it wrote {format_size(burst)} within 2 s"
             raise RunEnded(Failure("flood", node, text))
         reason = f"the nodes reached the limit of {format_size(self._limit)} of output"
-        raise RunEnded(Limit("output", Doubt(reason, f"log less, or raise {format_option('max_output')}")))
+        remedy = f"log less, or raise {format_option('max_output')}"
+        raise RunEnded(Limit("output", Doubt(reason, remedy, name="output-limit")))

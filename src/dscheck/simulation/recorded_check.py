@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from math import inf
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
@@ -43,7 +43,7 @@ from dscheck.consistency.levels import (
 )
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.consistency.verify import verify
+from dscheck.consistency.verify import run as run_request
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import WHOLE_FINAL_READS, History
@@ -63,13 +63,19 @@ Model = str | Specification | None
 """The data type that the user has named, as for `verify`."""
 
 
+class Claim(NamedTuple):
+    """The consistency level that a system claims in the mode in which it ran."""
+
+    name: str | None
+    absence: str = ""
+    """If there is none, a sentence that says so."""
+
+
 @dataclass
 class _Checker:
-    """Calls `verify`, each time with the same limits."""
+    """Checks a history at different levels, each time with the same options and limits."""
 
-    model: Model
-    seconds: float | None
-    """The user's time limit."""
+    request: Request
     work: float
     """In nominal seconds."""
     reached_limit: str = ""
@@ -77,16 +83,16 @@ class _Checker:
 
     def check(self, history: History, levels: Sequence[str] = ()) -> Verification:
         with WorkLimit(self.work) as work_limit:
-            result = verify(history, model=self.model, consistency=levels, time=self.seconds)
-        if self.seconds is not None and result.seconds >= self.seconds:
-            self.reached_limit = f"the time limit of {round(self.seconds, 2):g} s"
+            result = run_request(history, replace(self.request, consistency=split_levels(levels)))
+        if (seconds := self.request.time) is not None and result.seconds >= seconds:
+            self.reached_limit = f"the time limit of {round(seconds, 2):g} s"
         elif work_limit.is_reached:
             self.reached_limit = f"the default limit of {self.work:.0f} s of work"
         return result
 
     def with_side_limit(self, history: History) -> _Checker:
         """Return a checker for levels that do not determine the verdict."""
-        return _Checker(self.model, self.seconds, _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history))
+        return _Checker(self.request, _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history))
 
 
 def validate_model(model: Model) -> None:
@@ -135,11 +141,20 @@ def check_run(
     history = run if isinstance(run, History) else read(run)
     if work is None:
         work = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else inf
-    names = split_levels(requested or ())
-    if has_only_assertions(history, request := Request(model=model, consistency=names)):
+    claim = Claim(find_consistency_name(system, level))
+    if claim.name is None:
+        mode = "default mode" if level == next(iter(system.levels), None) else "mode"
+        claim = Claim(None, f"{system.name} declares no consistency level for its {mode} {level!r}")
+    request = Request(model=model, consistency=split_levels(requested or ()), time=seconds)
+    return check_claim(history, claim, request, work)
+
+
+def check_claim(history: History, claim: Claim, request: Request, work: float = inf) -> Verification:
+    """Like `check_run`, without the system's class."""
+    if has_only_assertions(history, request):
         return check_assertions(history, request)
     try:
-        return _check_calls(history, _Checker(model, seconds, work), system, level, names)
+        return _check_calls(history, _Checker(request, work), claim)
     except UnknownTypeError:
         raise DscheckError(
             f"no data type has the workload's functions ({join_first(history.functions)}): name one with "
@@ -148,21 +163,20 @@ def check_run(
         ) from None
 
 
-def _check_calls(
-    history: History, checker: _Checker, system: type[System], level: str, names: Sequence[str]
-) -> Verification:
+def _check_calls(history: History, checker: _Checker, claim: Claim) -> Verification:
+    request, names = checker.request, checker.request.consistency
     if any(resolve(name)[0] == DURABLE for name in names):
         return checker.check(history, names)
-    levels = names or [find_consistency_name(system, level) or "linearizable"]
+    levels = names or [claim.name or "linearizable"]
     # A user's type may drop acknowledged writes, as a cache does.
-    is_own_type = ".py" in str(checker.model) or is_own(checker.model)
+    is_own_type = ".py" in str(request.model) or is_own(request.model)
     durability = Durability() if is_own_type else _check_durability(history, levels)
     if durability.violation:  # it already decides the verdict, so the other checks get little work
         checker = checker.with_side_limit(history)
     # The hint says that the final reads cover all data. If it stayed set, each call of `verify` would repeat
     # the comparison above.
     history = replace(history, hints={**history.hints, WHOLE_FINAL_READS: False})
-    result = checker.check(history, names) if names else _check_level(history, checker, system, level)
+    result = checker.check(history, names) if names else _check_level(history, checker, claim)
     result = durability.add_to(result)
     if not names and result.verdict is not Verdict.VIOLATED:
         result = _include_divergence(result, history, checker)
@@ -177,7 +191,7 @@ def _check_calls(
 def _give_up_side_levels(result: Verification) -> Verification:
     """Mark the strongest of the default levels that their limit has left undecided.
 
-    Its violation would not have failed the run either. So it gets no warning.
+    Its violation would not have failed the run either. So it is no doubt.
     """
     given_up = select_strongest(entry.level for entry in result.level_results if entry.is_stopped_by_limit)
     entries = (
@@ -196,13 +210,10 @@ def _check_durability(history: History, names: Sequence[str]) -> Durability:
     return check_durability(interpret(history, Request()), [resolve(name)[0] for name in names])
 
 
-def _check_level(history: History, checker: _Checker, system: type[System], level: str) -> Verification:
-    """Check the default levels with little work, and then the system's `level` within the full limits."""
-    name = find_consistency_name(system, level)
-    if name is None:
-        mode = "default mode" if level == next(iter(system.levels), None) else "mode"
-        reason = f"{system.name} declares no consistency level for its {mode} {level!r}"
-        return _explain_substitute(checker.check(history), reason)
+def _check_level(history: History, checker: _Checker, claim: Claim) -> Verification:
+    """Check the default levels with little work, and then the system's level within the full limits."""
+    if (name := claim.name) is None:
+        return _explain_substitute(checker.check(history), claim.absence)
     side = checker.with_side_limit(history)
     default = side.check(history)
     is_out_of_memory = any(entry.out_of_memory for entry in default.level_results)

@@ -56,7 +56,7 @@ class RequestLog:
         """For each target, the number of requests that timed out although it had answered an earlier one.
 
         That answer shows that the node handles the type. In a run without faults, many such timeouts cause a
-        warning.
+        doubt.
         """
 
     def add_timeout(self, request: Request) -> None:

@@ -14,8 +14,9 @@ A failure of a node, or a limit, ends the run at once by raising `RunEnded`. In 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
+from dataclasses import replace
 from functools import cached_property
 from hashlib import sha256
 from itertools import count
@@ -23,9 +24,10 @@ from random import Random
 from typing import Any, Final
 
 from dscheck.common.account import Account, Doubt
+from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.consistency.findings import VALID_RESULTS
-from dscheck.harness.account import count_outcomes, list_exercises
+from dscheck.harness.account import count_outcomes, doubt_fault, doubt_timeouts, list_exercises
 from dscheck.harness.environment import Environment, Load
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan, Step, get_fault_kind
 from dscheck.harness.recovery import MIN_IGNORED, RecoveryRules
@@ -121,6 +123,8 @@ class Execution(ABC):
         self._episodes: Episodes | None = None
         self._recovery_account = Account()
         """What the harness has assumed, or could not confirm, during recovery."""
+        self._assertion_account = Account()
+        """The assumptions and doubts of the assertions, if the run has come to its end."""
         self._unrecovered_nodes: list[str] = []
         self._cause: Failure | Limit | None = None
 
@@ -137,6 +141,10 @@ class Execution(ABC):
 
     @abstractmethod
     def _count_assertions(self) -> AssertionCounts: ...
+
+    def _find_timeouts(self) -> Iterable[Doubt]:
+        """Return the doubts about the requests that timed out in a run without faults."""
+        return ()
 
     def _list_errors(self) -> Mapping[str, str]:
         """Return the clients' errors that no message shows."""
@@ -164,7 +172,8 @@ class Execution(ABC):
 
     def build_run(self, files: Mapping[str, Mapping[str, bytes]]) -> Run:
         """Collect what happened, after `run`. `files` has the files that each node left."""
-        world, account = self._world, self._build_account() + self._recovery_account
+        world, account = self._world, self._recovery_account + self._assertion_account
+        account = self._build_account() + account
         failure = self._cause if isinstance(self._cause, Failure) else None
         assertions = self._count_assertions()
         hints: dict[str, Any] = {**assertions.to_hints(), "account": account.to_json()}
@@ -268,11 +277,14 @@ class Execution(ABC):
         exercised = list_exercises(self._outcomes, faults)
         doubts = [self._cause.doubt] if isinstance(self._cause, Limit) else []
         if not self._world.events.is_virtual:
+            remedy = "it does not work in real time, so leave it out"
             doubts += [
-                Doubt(f"the fault {name} was not injected", "it does not work in real time, so leave it out")
+                replace(doubt_fault(name, f"the fault {name} was not injected", remedy), is_vacuity=True)
                 for name in self._world.settings.faults
                 if get_fault_kind(name) in VIRTUAL_FAULTS
             ]
+        if not (self.nemesis.faults or self._cause or self._finding):  # each would explain a missing reply
+            doubts += self._find_timeouts()
         return Account(exercised=tuple(exercised), untested=tuple(doubts))
 
 
@@ -297,23 +309,18 @@ class _MaelstromExecution(Execution):
             raise RunEnded(Failure("wrong result", error.node, str(error))) from None
         except MalformedReplyError as error:
             raise RunEnded(Failure("broken line", error.node, str(error))) from None
-        self._recovery_account += world.clients.assertions.build_account()
+        self._assertion_account = world.clients.assertions.build_account()
         if self._load.has_stale_reads:
             self._recovery_account = Account(assumptions=(_STALE_SERVICE,)) + self._recovery_account
 
     def _count_assertions(self) -> AssertionCounts:
         return self._world.clients.assertions.count()
 
-    def _build_account(self) -> Account:
-        # A fault or an early end would explain ignored requests, so then there is no warning.
-        ignored = {} if self.nemesis.faults or self._cause else self._world.clients.requests.ignored
-        warnings = (
-            f"{node} let {number:,} {kind} requests time out without any fault; "
-            "look for a deadlock or an overload"
-            for (node, kind), number in ignored.items()
-            if number >= MIN_IGNORED
-        )
-        return super()._build_account() + Account(warnings=tuple(warnings))
+    def _find_timeouts(self) -> Iterator[Doubt]:
+        ignored = self._world.clients.requests.ignored
+        if ignored.total() >= MIN_IGNORED:
+            for (node, kind), number in ignored.most_common():
+                yield doubt_timeouts(kind, f"{node} let {plural(number, f'{kind} request')} time out")
 
 
 def _compute_digest(messages: Sequence[Message], history: bytes) -> str:

@@ -10,10 +10,11 @@ import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
-from typing import Final, Literal, NamedTuple
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
+from dscheck.common.redaction import mask, mask_json
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import Plan, Step
 from dscheck.histories.assertion_names import ASSERTIONS
@@ -55,8 +56,8 @@ class Message:
         """Return a line of messages.jsonl. `line` is JSON already, so it is spliced in without parsing."""
         fields = {name: getattr(self, name) for name in ("sent", "received", "fate", "sender")}
         if self.data:
-            fields |= _encode_data(self.data)
-        return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], self.line.strip())
+            fields |= _encode_data(mask(self.data))
+        return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], mask_json(self.line.strip()))
 
 
 def _encode_data(data: bytes) -> dict[str, str]:
@@ -176,6 +177,13 @@ class Run:
     simulated_time: int
     digest: str
     """A hash of the messages and the history. It is equal if a run repeats exactly."""
+
+    def with_hints(self, hints: Mapping[str, Any]) -> Run:
+        """Return the run with further hints in the header of its history."""
+        line, _, operations = self.history.partition(b"\n")
+        header = json.loads(line)
+        header["hints"] |= hints
+        return replace(self, history=json.dumps(header).encode() + b"\n" + operations)
 
     @property
     def has_failed_assertion(self) -> bool:

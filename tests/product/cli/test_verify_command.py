@@ -9,6 +9,7 @@ import pytest
 
 from dscheck import verify
 from dscheck.cli.output import console
+from dscheck.consistency.levels import resolve
 from support.command import dscheck
 
 STALE = """\
@@ -209,16 +210,21 @@ def save_run(folder: Path, description: str) -> Path:
         ),
     ],
 )
-def test_the_check_of_a_folder_names_the_level_of_its_run(
+def test_the_check_of_a_folder_is_at_the_level_of_its_run(
     run: dict[str, str], name: str, tmp_path: Path
 ) -> None:
     folder = save_run(tmp_path, json.dumps({"schema": "dscheck.run/1", **run}))
-    strongest = dscheck("verify", folder)
-    assert strongest.exit_code == 1
-    assert f"the run asked for {run['level']}" in strongest.output
-    assert f"which holds; to check that level, use --consistency {name}\n" in strongest.output
-    advised = dscheck("verify", folder, "--consistency", name)
-    assert (advised.exit_code, "the run asked" in advised.output) == (0, False)
+    recorded = dscheck("verify", folder)
+    assert recorded.exit_code == 0
+    assert f"is {resolve(name)[0]}" in recorded.output.splitlines()[0]
+    assert dscheck("verify", folder, "--consistency", "strict-serializable").exit_code == 1
+
+
+def test_the_levels_that_a_run_requested_replace_that_of_its_system(tmp_path: Path) -> None:
+    run = {"system": "mine", "level": "read-committed", "requested_levels": ["serializable"]}
+    assert (
+        dscheck("verify", save_run(tmp_path, json.dumps({"schema": "dscheck.run/1", **run}))).exit_code == 1
+    )
 
 
 @pytest.mark.sampled(4)
@@ -231,6 +237,8 @@ def test_the_check_of_a_folder_names_the_level_of_its_run(
         '{"schema": "dscheck.run/1", "system": "mine", "level": "strict-serializable"}',
     ],
 )
-def test_no_level_is_named_if_it_is_unknown_or_was_checked(description: str, tmp_path: Path) -> None:
+def test_the_strongest_level_is_checked_if_that_of_the_run_is_unknown(
+    description: str, tmp_path: Path
+) -> None:
     result = dscheck("verify", save_run(tmp_path, description))
-    assert (result.exit_code, "the run asked" in result.output) == (1, False)
+    assert result.exit_code == 1

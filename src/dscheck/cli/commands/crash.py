@@ -11,6 +11,7 @@ import click
 
 from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import derive_option, request_options
+from dscheck.cli.options.programs import access_options
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
@@ -47,6 +48,7 @@ _INTO: Final = shared_options.INTO.adapt(
 @derive_option("into", _INTO)
 @_outputs
 @progress_option
+@access_options
 @click.pass_context
 def crash(
     ctx: click.Context,

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from dscheck.cli.options.common import derive_option, strictness_options
+from dscheck.cli.options.programs import access_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
@@ -72,12 +73,14 @@ _outputs: Final = Outputs(
 @derive_option("program", PROGRAM.adapt(section="Tests"))
 @strictness_options("Tests")
 @_outputs
+@access_options
 def matrix(
     systems: tuple[str, ...],
     models: bool,
     levels: tuple[str, ...],
     times: int,
     program: str | None,
+    accept: tuple[str, ...],
     allow_vacuous: bool,
     strict: bool,
     **options: Any,
@@ -102,7 +105,14 @@ def matrix(
         table.rows.extend(_show_rows(compute_model_rows(levels), err=use_stderr))
     for database, url in databases:
         rows = compute_rows(
-            database, times, levels, url, allow_vacuous=allow_vacuous, strict=strict, program=program
+            database,
+            times,
+            levels,
+            url,
+            accept=accept,
+            allow_vacuous=allow_vacuous,
+            strict=strict,
+            program=program,
         )
         with closing(rows):  # cleans up the server even if printing fails
             table.rows.extend(_show_rows(rows, err=use_stderr))
@@ -140,7 +150,7 @@ def _compute_cell(schedule: Schedule, level: str) -> Cell:
     mark = {Verdict.VIOLATED: f"X{steps}", Verdict.HOLDS: "v"}.get(result.verdict, "?")
     options = [f"--{name} {value}" for name, value in model.params.items()]
     command = " ".join(["isolation", *options, f"--property {mutant.breaks}"])
-    doubts = (Doubt(result.sentence()),) if mark == "?" else ()
+    doubts = (Doubt(result.sentence(), name="undecided-model"),) if mark == "?" else ()
     account = Account(exercised=(Exercise("model", 1), Exercise("state", result.states)), untested=doubts)
     return Cell(
         schedule, mark, result.sentence(), {"steps": steps, "states": result.states}, command, account

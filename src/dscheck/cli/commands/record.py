@@ -1,6 +1,6 @@
 """The `record` command: run a workload against a real system, with faults, and save the history.
 
-It has two modes. By default there is one run in real time, which `--verify` then checks. With `--simulate`,
+It has two modes. By default there is one run in real time, which is then checked. With `--simulate`,
 the same servers run many times in simulated time, and every run is checked. Some options belong to one mode
 only.
 """
@@ -22,6 +22,7 @@ from click.core import ParameterSource
 
 from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import derive_option, parse_seconds, strictness_options
+from dscheck.cli.options.programs import access_options
 from dscheck.cli.options.saved_plan import apply_plan
 from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.options.server_settings import parse_server_settings
@@ -84,20 +85,19 @@ _workload_option: Final = partial(option, "Workload", show_default=True)
 _simulation_option: Final = partial(option, "Simulated time")
 _outputs: Final = Outputs(
     Output(
-        shared_options.JSON.adapt("Without FILE, print it. Implies --verify."),
+        shared_options.JSON.adapt("Without FILE, print it."),
         JSON,
         is_file_optional=True,
     ),
-    Output(shared_options.JUNIT.adapt("Implies --verify."), VERIFICATION_JUNIT),
+    Output(shared_options.JUNIT, VERIFICATION_JUNIT),
 )
 
 _ONLY_SIMULATED_FAULTS: Final = tuple(fault for fault in SIMULATED_FAULTS if fault not in FAULTS)
 _ONLY_SIMULATED_OPTIONS: Final = ("runs", "shrink", "workers", "checkpoint", "progress")
 _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names", "processes")
-_UNCHECKED: Final = dict.fromkeys(
-    ("verify", "consistency", "model", "strict", "output_json", "output_junit"), False
-)
-"""The case in which the history is not checked: each of these options would imply a check."""
+_CHECK_OPTIONS: Final = ("consistency", "strict", "output_json", "output_junit", "simulate")
+"""These contradict `--no-verify`."""
+_UNCHECKED: Final = ({"verify": False},)
 
 
 class _FaultChoice(click.Choice):  # type: ignore[type-arg]
@@ -267,25 +267,29 @@ _OPTIONS: Final = (
     derive_option("shrink", SHRINK.adapt(section="Simulated time", default_text="200")),
     derive_option("workers", WORKERS.adapt(section="Simulated time", maximum=None)),
     derive_option("checkpoint", CHECKPOINT.adapt(section="Simulated time")),
-    option("Checks", "--verify", is_flag=True, help="Also check the history and write an HTML report."),
-    derive_option(
-        "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")
+    option(
+        "Checks",
+        "--verify/--no-verify",
+        default=True,
+        help="Check the history and write an HTML report. With --no-verify, only record it; the exit code is "
+        "then 3, or 1 if an assertion or a node fails.  [default: --verify]",
     ),
-    derive_option("model", DATA_TYPE.adapt("Implies --verify.", default_text="the workload's")),
+    derive_option("consistency", CONSISTENCY.adapt(default_text="the one that the system promises")),
+    derive_option("model", DATA_TYPE.adapt(default_text="the workload's")),
     derive_option(
         "check_seconds",
         TIME.adapt(
             "It covers the check; with --simulate, the whole search.",
             section="Checks",
             default_text="30s of counted work, and 1s for every 100 operations; none with --simulate",
-            no_effect=({**_UNCHECKED, "simulate": False},),
+            no_effect=_UNCHECKED,
         ),
     ),
     strictness_options("Checks"),
     derive_option(
         "into", INTO.adapt("It must be new.", default_text="SYSTEM-WORKLOAD-N, with the first unused number")
     ),
-    derive_option("verbose", VERBOSE.adapt(no_effect=({**_UNCHECKED, "simulate": False},)), default=False),
+    derive_option("verbose", VERBOSE.adapt(no_effect=_UNCHECKED), default=False),
     progress_option,
 )
 
@@ -293,14 +297,15 @@ _OPTIONS: Final = (
 @click.command(
     cls=_RecordCommand,
     no_args_is_help=True,
-    main_options=("--workload", "--isolation", "--nodes", "--fault", "--for", "--verify", "--simulate"),
+    main_options=("--workload", "--isolation", "--nodes", "--fault", "--for", "--simulate"),
 )
 @click.argument("target", metavar="SYSTEM")
 @stack(*_OPTIONS)
 @_outputs
+@access_options
 @click.pass_context
 def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any) -> None:
-    """Test an application, a server or a database under faults, and record its clients' operations.
+    """Test an application, a server or a database under faults: record its clients' calls, and check them.
 
     For your own application, in any language, SYSTEM is a short Python file such as ./shop.py. It says how to
     start the services, and what must hold: see `dscheck guide first-application`.
@@ -348,13 +353,13 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
         Run, options, database=system, url=url, workload=workload, faults=faults, nodes=options["nodes"] or 0
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, workload_name))))
-    needs_check = files or any(options[name] for name in ("verify", "consistency", "model", "strict"))
-    check = _prepare_check(run, options) if needs_check else None
+    check = _prepare_check(run, options) if options["verify"] else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(workload_name)):
         history = run.record(
             into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
             lambda text: show([Line("note", text)], err=True),
             numbered=into is None,
+            raise_on_violation=False,
         )
     show([Line("note", f"recorded: {history}")], err=True)
     ctx.exit(_report_run(history, check, files, levels=options["consistency"], verbose=options["verbose"]))
@@ -363,6 +368,8 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
 def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapping[str, Any]) -> None:
     """`given` has the names of the options on the command line."""
     flags = {param.name: param.opts[0] for param in ctx.command.params} | {"workers": "--workers or --jobs"}
+    if not options["verify"] and (wrong := [flags[name] for name in _CHECK_OPTIONS if name in given]):
+        raise click.UsageError(f"{wrong[0]} cannot be combined with --no-verify; remove one of them")
     if options["simulate"]:
         if wrong := [flags[name] for name in _ONLY_REAL_OPTIONS if name in given]:
             raise click.UsageError(f"{wrong[0]} cannot be combined with --simulate; remove one of them")
@@ -465,9 +472,9 @@ def _report_run(
         account = Account.from_json(run_info["account"])
         # A crashed node, or a wrong result that the workload itself noticed, is a violation without a check.
         verdict = Verdict.VIOLATED if run_info.get(NODE_FAILURES) or run_info.get(FINDINGS) else None
-        check_later = Line("note", f"to check it: dscheck verify {folder}")
+        check_later = Line("note", f"the history was not checked; to check it: dscheck verify {folder}")
         show([*account.lines(verdict), *errors, check_later], err=True)
-        return 0 if verdict is None else verdict.exit_code
+        return (verdict or Verdict.UNDECIDED).exit_code
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")
@@ -476,7 +483,7 @@ def _report_run(
     shown = result if verbose else replace(result, account=replace(result.account, guesses=()))
     show(shown.lines(verbose=verbose), err=_outputs.uses_stdout(files))
     _outputs.write(result, files)
-    if verbose or not result or result.account.warnings:
+    if verbose or not result or result.account.doubts:
         show(errors, err=True)
     show([Line("note", f"report: {page}")], err=True)
     if result.verdict is Verdict.VIOLATED:

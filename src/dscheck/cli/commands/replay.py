@@ -106,7 +106,7 @@ def replay(
 
     FILE can also be a folder that `dscheck simulate` saved. Its plan is run with the command that is stored
     there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`. The folder of a
-    real run is recorded again with the same faults, as by `dscheck record SYSTEM --plan FILE --verify`.
+    real run is recorded again with the same faults, as by `dscheck record SYSTEM --plan FILE`.
 
     A folder from another checkout runs with the files of the current one. For a folder of `dscheck record`,
     `-- ./FILE.py` names the system's file.
@@ -217,7 +217,7 @@ def _record_again(
 
     saved = read_plan(folder)
     system = relocation.keep_class_name(command[0], saved.system) if command else saved.system
-    arguments = ["URL" if saved.has_url else system, "--plan", str(folder), "--verify"]
+    arguments = ["URL" if saved.has_url else system, "--plan", str(folder)]
     arguments += ["--workload", workload] if workload else []
     arguments += [word for level in levels for word in ("--consistency", level)]
     if saved.has_url or saved.commands:

@@ -18,7 +18,8 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.options.common import derive_option, request_options
-from dscheck.cli.options.sections import SectionedCommand, option, stack
+from dscheck.cli.options.programs import access_options
+from dscheck.cli.options.sections import SectionedCommand, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
@@ -47,13 +48,6 @@ def _parse_milliseconds(text: str) -> float:
         return float(text.removesuffix("ms"))
     except ValueError:
         raise click.BadParameter(f"{text!r} is not valid; use milliseconds, such as 100 or 0.5ms") from None
-
-
-def _parse_variable(text: str) -> tuple[str, str]:
-    name, equals, value = text.partition("=")
-    if not (name and equals):
-        raise click.BadParameter(f"{text!r} is not valid; use NAME=VALUE")
-    return name, value
 
 
 def _parse_nemesis(text: str) -> list[str]:
@@ -138,14 +132,6 @@ class _SimulateCommand(SectionedCommand):
     topology={"no_effect": [{"workload": tuple(name for name in WORKLOADS if name != "broadcast")}]},
     concurrency={"show_default": True},
 )
-@option(
-    "Nodes",
-    "--env",
-    type=_parse_variable,
-    metavar="NAME=VALUE",
-    multiple=True,
-    help="Environment variable for the nodes, which inherit only a few; repeatable.",
-)
 @derive_option(
     "into",
     INTO.adapt(
@@ -157,6 +143,7 @@ class _SimulateCommand(SectionedCommand):
 @_outputs
 @derive_option("verbose", VERBOSE, default=False)
 @progress_option
+@access_options
 @click.pass_context
 def simulate(
     ctx: click.Context, /, workload: str, command: tuple[str, ...], progress: bool | None, **options: Any
@@ -178,7 +165,6 @@ def simulate(
             "for a database server, use dscheck record SYSTEM --simulate"
         )
     files = _outputs.pop_files(options, inputs=map(Path, filter(os.path.isfile, command)))
-    options["env"] = dict(options["env"])
     start, verbose = partial(simulate_program, workload, command), options.pop("verbose")
     ctx.exit(run_simulation(start, options, files, progress=progress, verbose=verbose))
 

@@ -7,7 +7,7 @@ a table may have been misread, and to use `--disk` if memory ran out.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import fields, replace
 from itertools import chain
 from pathlib import Path
@@ -143,17 +143,12 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
 
     with located_errors(), options_as_flags("--format"):
         try:
-            result = run(paths, request, on_read=on_read)
+            result = _check(paths, request, on_read)
         except DscheckError as error:
             show(reader_warnings)  # otherwise the report has them
             if draft_advice and not specification_files:
                 raise DscheckError(f"{str(error).removesuffix('.')}. {draft_advice}") from error
             raise
-    # `run.json` marks a folder of `dscheck record`.
-    if not request.consistency and len(paths) == 1 and (paths[0] / "run.json").is_file():
-        from dscheck.cli.run_level import remark_on_run_level  # lazily: it loads the systems
-
-        result = remark_on_run_level(result, paths[0])
     try:
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
             show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
@@ -190,6 +185,16 @@ def _may_succeed_out_of_core(result: Verification) -> bool:
         return False
     # Only linearizability can be checked in partitions, and only without transactions.
     return set(result.requested_levels) <= {out_of_core.LEVEL} and result.history.micro is None
+
+
+def _check(paths: Sequence[Path], request: Request, on_read: Callable[[History], None]) -> Verification:
+    """Unless the request names its own, the folder of a run is checked at the level of that run."""
+    is_run = len(paths) == 1 and any((paths[0] / name).is_file() for name in ("run.json", "plan.json"))
+    if not is_run or request.consistency or request.workload or request.is_partitioned:
+        return run(paths, request, on_read=on_read)
+    from dscheck.cli.run_level import check_folder  # lazily: it loads the systems
+
+    return check_folder(paths[0], request, on_read)
 
 
 def _build_request(options: dict[str, Any]) -> Request:

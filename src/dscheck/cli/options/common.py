@@ -19,7 +19,7 @@ import click
 
 from dscheck.cli.options.sections import Decorator, option, stack
 from dscheck.common.options import Option
-from dscheck.common.shared_options import ALLOW_VACUOUS, STRICT
+from dscheck.common.shared_options import ACCEPT, ALLOW_VACUOUS, STRICT
 
 _MAX_INTEGER: Final = 2**63 - 1
 """The largest number that the engine accepts."""
@@ -100,6 +100,7 @@ def _refuse_opposite_flags(ctx: click.Context, _: click.Parameter, is_set: bool)
 
 def strictness_options(section: str) -> Decorator:
     return stack(
+        derive_option("accept", ACCEPT.adapt(section=section)),
         derive_option("allow_vacuous", ALLOW_VACUOUS.adapt(section=section), default=False),
         derive_option("strict", STRICT.adapt(section=section), default=False),
     )

@@ -9,7 +9,7 @@ A correct worker may be slower than the clients, or have been down during all th
 A clock or a counter that keeps changing does not advance it for long. No call adds more than the limit.
 
 The first of these may also hide a worker that is idle. So a check that has not advanced for longer than its
-limit is *stalled*, and gets a warning if it passes later.
+limit is *stalled*, and leaves the run undecided if it passes later.
 """
 
 from __future__ import annotations

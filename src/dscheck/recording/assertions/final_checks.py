@@ -97,5 +97,6 @@ class FinalChecks:
                 return Doubt(
                     f"a second call for {node} failed too, so the first may have changed the data",
                     "let `finish` only read, or collect what it takes in an attribute of the workload",
+                    name=REPEATED_FINISH.name,
                 )
         return None

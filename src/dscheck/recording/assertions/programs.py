@@ -24,7 +24,7 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.formatting import shorten
 from dscheck.common.stored import find_mismatch
 from dscheck.recording.assertion_files import EXIT_EVENT, LOSS_EVENT, OUTPUT_VARIABLE
-from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError
+from dscheck.recording.assertions.results import AssertionCounts, FailedAssertionError, Label
 
 _SHAPE: Final = {
     "assert_type": {"always", "sometimes", "reachability"},
@@ -59,14 +59,17 @@ class ProgramAssertions:
                 self.counts.exits[node] = self.counts.exits.get(node, 0) + 1
             if event is not None and LOSS_EVENT in event:
                 reason = f"the processes of {node} may have overwritten each other's assertions"
-                self.account = Account(untested=(Doubt(reason, "use an SDK that appends, or simulate"),))
+                doubt = Doubt(reason, "use an SDK that appends, or simulate", name="overwritten-assertions")
+                self.account += Account(untested=(doubt,))
             if event is not None and "antithesis_assert" not in event:
                 continue  # the SDK's version, guidance, or an event of the user's
             if event is None or find_mismatch(event["antithesis_assert"], _SHAPE, "assertion"):
                 text = shorten(line.decode(errors="replace"), 100)
                 reason = f"{node} reported an assertion that cannot be read: {text}"
                 remedy = f"let only an Antithesis SDK write to the file in {OUTPUT_VARIABLE}"
-                self.account = Account(untested=(Doubt(reason, remedy),))
+                doubt = Doubt(reason, remedy, name="unreadable-assertion")
+                if all(one.name != doubt.name for one in self.account.untested):
+                    self.account += Account(untested=(doubt,))
             elif event["antithesis_assert"].get("id") != _ABOUT_THE_BUILD:
                 self._add_entry(node, event["antithesis_assert"])
 
@@ -75,13 +78,13 @@ class ProgramAssertions:
         if kind == "reachability":
             holds = entry["must_hit"]
             kind = "reachable" if holds else "unreachable"
-        label = f"{kind} {_format(entry['message'])}"
+        label = Label(f"{kind} {_format(entry['message'])}", entry["message"])
         if kind in ("sometimes", "reachable"):
             self.counts.goals[label] = self.counts.goals.get(label, 0) + (is_hit and holds)
         elif is_hit or entry["must_hit"]:
             self.counts.invariants[label] = self.counts.invariants.get(label, 0) + is_hit
             if is_hit and not holds and self.failure is None:
-                self.failure = FailedAssertionError(f"{label} failed", *_describe(node, entry))
+                self.failure = FailedAssertionError(f"{label.text} failed", *_describe(node, entry))
 
 
 def _parse(line: bytes) -> dict[str, Any] | None:

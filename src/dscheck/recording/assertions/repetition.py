@@ -16,7 +16,7 @@ from logging import Logger
 from types import ModuleType
 from typing import Final
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.recording.assertions.statements import Evaluation, Statement
 from dscheck.recording.systems.system import Session, System
 from dscheck.recording.workloads.workload import Client
@@ -48,6 +48,7 @@ class Repetition:
                 f"`{self._name}` failed after it had removed items from `{min(removed)}`, so later attempts "
                 "did not check those",
                 "let it work on a copy",
+                name=name_doubt("consuming-check", self._name),
             )
 
     def explain_failure(self) -> Doubt | None:
@@ -56,6 +57,7 @@ class Repetition:
             return Doubt(
                 f"it changes `{paths[0]}`, and an earlier request failed, which may have taken effect",
                 "let it only read, or handle the errors of its requests",
+                name=name_doubt("consuming-check", self._name),
             )
         return None
 

@@ -31,6 +31,8 @@ from types import CodeType, FunctionType
 from typing import Any, Final, NamedTuple, Protocol, TypeGuard
 from weakref import WeakKeyDictionary, WeakSet
 
+from dscheck.common.assert_messages import explain_message_condition
+from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.syntax import compile_module, get_future_flags, list_syntax, parse_for_editing, read_text
 
@@ -52,6 +54,11 @@ class Statement(NamedTuple):
     @property
     def label(self) -> str:
         return f"{self.subject} ({self.place})"
+
+    @property
+    def condition(self) -> str:
+        """The subject of the names of its doubts, which must not change if lines are added to its file."""
+        return self.subject.strip("`").removeprefix("assert ").lstrip("(")
 
 
 class Observer(Protocol):
@@ -85,7 +92,10 @@ class Evaluation:
 
     def note_exception(self) -> None:
         """Report the exception that is being handled, if it is a failure that no other evaluation has."""
-        if isinstance(error := sys.exception(), AssertionError) and not get_evaluation(error):
+        error = sys.exception()
+        if error and not isinstance(error, AssertionError):  # a session wraps the errors of the system
+            error = error.__cause__
+        if isinstance(error, AssertionError) and not get_evaluation(error):
             self.decide(False)
             setattr(error, _VARIABLE, self)
 
@@ -151,10 +161,16 @@ def _format(value: object) -> str:
 
 
 def instrument(function: FunctionType) -> list[Statement]:
-    """Replace a function's code, once. Return its assertions, except those such as `assert False`."""
+    """Replace a function's code, once. Return its assertions, except those such as `assert False`.
+
+    Raises DscheckError if one has a condition as its message.
+    """
     if function not in _statements:
         code = function.__code__
         nodes = [node for node in list_syntax(code) or () if _is_instrumented(node)]
+        for node in nodes:
+            if problem := explain_message_condition(node):
+                raise DscheckError(f"{code.co_filename}, line {node.lineno}: {problem}")
         if nodes:
             codes = _compile(read_text(code.co_filename), code.co_filename, get_future_flags(code))
             new = codes.get((code.co_qualname, code.co_firstlineno))

@@ -1,7 +1,8 @@
 """Runs the methods of a workload, and turns their failed assertions into findings.
 
 An assertion belongs to the workload if it is in the user's code, and was not reached through a session. One
-in a client library, or in a method of the system's class, says nothing about the system under test.
+in a client library, or in a method of the system's class, may only stand for a failed request. So that is no
+finding, but the run cannot pass with it.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from traceback import walk_stack, walk_tb
 from types import FrameType
 from typing import Any, Final, overload
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
@@ -30,6 +31,7 @@ from dscheck.recording.assertions.results import (
     AssertionCounts,
     FailedAssertionError,
     InconclusiveAssertionError,
+    Label,
 )
 from dscheck.recording.assertions.statements import (
     Evaluation,
@@ -58,17 +60,24 @@ _MESSAGE_LINES: Final = 10
 _NO_STEP: Final = Doubt.of_vacuity(
     "no `act` completed with a successful call",
     "see the clients' errors, and record its requests with `client.run` or `client.call`",
+    name="no-completed-step",
 )
 _SEPARATE_COPIES: Final = Doubt(
-    "each process has its own copy of the workload's data", "remove `--processes`"
+    "each process has its own copy of the workload's data", "remove `--processes`", name="separate-copies"
 )
 _STILL_ADVANCING: Final = Doubt(
-    "the system was still working off the run's calls", "lower `--rate`, or raise `within`"
+    "the system was still working off the run's calls", "lower `--rate`, or raise `within`", name="backlog"
+)
+_LIBRARY_ASSERTION: Final = Doubt(
+    "an assertion in a library failed, and counted as a failed request",
+    "see the clients' errors; if a fault can cause it, catch it, and raise another of `errors`",
+    name="library-assertion",
 )
 _ASSUMED_OF_COPIES: Final = "no assertion needs data in the workload, of which each process has its own copy"
 REPEATED_FINISH: Final = Doubt(
     "an earlier call of `finish` may have changed the data",
     "if it only reads, let it retry its own requests, or in `record` make it a method with @eventually",
+    name="repeated-finish",
 )
 
 
@@ -163,7 +172,8 @@ class WorkloadAssertions:
         self._hidden_failure: Doubt | None = None
         """The first that those have had."""
         self._returning_false: set[str] = set()
-        self._has_used_memory = self._has_system_asserted = False
+        self._has_used_memory = False
+        self._has_library_asserted = allocate_shared(c_int64)
         self._acts = 0
         self._first_act_time = inf
         self._calls: int | None = None
@@ -189,46 +199,51 @@ class WorkloadAssertions:
         return (self._limits[name] or self._timeout) + self.restart_pause
 
     def count(self) -> AssertionCounts:
-        listed = (one for one, count in self._counts.items() if count.value or one in self._code.expected)
-        doubts = list(self._find_ignored_failures())
-        doubts += (
-            Doubt(f"{statement.label} is always true", "write `assert CONDITION, MESSAGE`, or use `all`")
-            for statement, count in self._counts.items()
-            if statement.is_always_true and count.value
-        )
-        doubts += (
-            Doubt(f"`{name}` returned False, which is not checked", "use `assert`, or return nothing")
-            for name in sorted(self._returning_false)
-        )
-        doubts += (
-            Doubt(f"nothing calls `{name}`", "call it, name it `finish`, give it @eventually, or remove it")
-            for name, statements in self._code.uncalled.items()
-            if not any(self._counts[one].value for one in statements)
-        )
+        """A method that nothing calls has a doubt of its own, so its assertions are not expected."""
+        expected = self._code.expected.difference(*self._code.uncalled.values())
+        doubts = []
         if self._is_forked and self._has_reached_any:
             doubts.append(_SEPARATE_COPIES)
         if not self._has_completed_step.value:
             doubts.append(_NO_STEP)
-        return AssertionCounts({one.label: self._counts[one].value for one in listed}, doubts=tuple(doubts))
+        invariants = {
+            Label(statement.label, statement.condition): count.value
+            for statement, count in self._counts.items()
+            if count.value or statement in expected
+        }
+        return AssertionCounts(invariants, doubts=tuple(doubts))
 
     def build_account(self) -> Account:
-        """Return the assumptions, and what remains of the doubts if a data type decides the verdict."""
+        """Return the assumptions, and the doubts that remain even if a data type checks the calls."""
         assumptions = [f"repeating `{name}` changes no data" for name in self._limits]
         if self.late_attempts:
             assumptions.append("the run's load explains why a check with @eventually exceeded its limit")
         if self._is_forked and self._has_reached_any:
             assumptions.append(_ASSUMED_OF_COPIES)
-        warnings = list(map(str, self._find_ignored_failures()))
-        warnings += (
-            f"`{name}` passed only after {seconds:,.0f} s without visible progress, which is over its limit; "
-            "if a backlog explains that, assert on a count that shows it"
+        doubts = [*self._find_ignored_failures(), *self._find_ineffective_checks()]
+        doubts += (
+            Doubt(
+                f"`{name}` passed only after {seconds:,.0f} s without visible progress, over its limit",
+                "raise `within`; if a backlog explains the wait, assert on a count that shows it",
+                name=name_doubt("late", name),
+            )
             for name, seconds in self._stalls.items()
         )
-        if self._has_system_asserted:
-            warnings.append(
-                "an assertion of the system failed, and counted as a failed request; move it to the workload"
-            )
-        return Account(assumptions=tuple(assumptions), warnings=tuple(warnings))
+        return Account(assumptions=tuple(assumptions), untested=tuple(doubts))
+
+    def _find_ineffective_checks(self) -> Iterator[Doubt]:
+        for statement, count in self._counts.items():
+            if statement.is_always_true and count.value:
+                remedy = "write `assert CONDITION, MESSAGE`, or use `all`"
+                name = name_doubt("always-true", statement.condition)
+                yield Doubt(f"{statement.label} is always true", remedy, name=name)
+        for method in sorted(self._returning_false):
+            reason = f"`{method}` returned False, which is not checked"
+            yield Doubt(reason, "use `assert`, or return nothing", name=name_doubt("returned-false", method))
+        for method, statements in self._code.uncalled.items():
+            if not any(self._counts[one].value for one in statements):
+                remedy = "call it, name it `finish`, give it @eventually, or remove it"
+                yield Doubt(f"nothing calls `{method}`", remedy, name=name_doubt("never-called", method))
 
     @property
     def _has_reached_any(self) -> bool:
@@ -238,9 +253,10 @@ class WorkloadAssertions:
         for statement, count in list(self._caught.items()):
             if count.value > 0:
                 reason = f"{statement.label} failed, but its error was caught, or stayed in another thread"
-                yield Doubt(
-                    reason, "let the error propagate; to wait, poll before the `assert`, or use @eventually"
-                )
+                remedy = "let the error propagate; to wait, poll before the `assert`, or use @eventually"
+                yield Doubt(reason, remedy, name=name_doubt("caught-assertion", statement.condition))
+        if self._has_library_asserted.value:
+            yield _LIBRARY_ASSERTION
         yield from (one.hidden_failure for one in list(self._repetitions.values()) if one.hidden_failure)
         if self._hidden_failure:
             yield self._hidden_failure
@@ -286,6 +302,7 @@ class WorkloadAssertions:
             is_own = self._code.is_own(frame.f_globals.get("__name__"), frame.f_code.co_filename)
             if not is_own or _comes_from_system(error):
                 self._raise_if_mistake(error)
+                self._has_library_asserted.value = True  # one in the user's system ends the run
                 raise
             if evaluation := get_evaluation(error):
                 self._count_caught(evaluation.statement, -1)
@@ -297,7 +314,8 @@ class WorkloadAssertions:
             raise
         except (Exception, SystemExit) as error:
             self._raise_if_mistake(error)
-            self._has_system_asserted |= isinstance(error.__cause__, AssertionError)
+            if isinstance(error.__cause__, AssertionError):
+                self._has_library_asserted.value = True
             raise
         finally:
             current_observer.reset(token)

@@ -58,7 +58,7 @@ def sum_accounts(rows: Iterable[Row]) -> Account:
 
 
 def list_notices(rows: Sequence[Row]) -> list[Notice]:
-    """Return a notice for each row with the mark `?`, and the doubts and warnings of all cells."""
+    """Return a notice for each row with the mark `?`, and the doubts of all cells."""
     undecided = []
     for row in rows:
         if names := ", ".join(cell.schedule.name for cell in row.cells if cell.mark.startswith("?")):

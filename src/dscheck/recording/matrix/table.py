@@ -12,7 +12,7 @@ A `v` or `?` is followed by `w` if a transaction waited for a lock, and by `a` i
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -20,7 +20,7 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from dscheck.common.account import Account, Doubt, Exercise, check_strictness
+from dscheck.common.account import Account, Doubt, Exercise, check_strictness, name_doubt, parse_accepted
 from dscheck.common.stored import MATRIX
 from dscheck.common.verdict import Verdict
 from dscheck.recording.matrix import report
@@ -63,6 +63,7 @@ def compute_rows(
     levels: Sequence[str] = (),
     url: str = "",
     *,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     program: str | Path | None = None,
@@ -77,12 +78,13 @@ def compute_rows(
         repetitions: The number of runs for each cell.
         levels: The isolation levels. By default, all that the server supports.
         url: A user's server. By default, a private one is started.
+        accept: The names of the doubts that do not prevent the mark `v`.
         allow_vacuous: Whether to mark a cell `v` even if an execution was no real test.
-        strict: Whether any warning or omission in a cell's account prevents the mark `v`.
+        strict: Whether an omission in a cell's account prevents the mark `v`.
         program: The private server's executable, or its folder.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
-    shared = Account(allow_vacuous=allow_vacuous, strict=strict)
+    shared = Account(accepted=parse_accepted(accept), allow_vacuous=allow_vacuous, strict=strict)
     # A user's server may be behind a connection pool, and a wait for a connection would look like a lock.
     concurrency = 1 if url else len(SCHEDULES)
     with (
@@ -130,9 +132,12 @@ def _build_account(schedule: Schedule, runs: Sequence[Sequence[Execution]], leve
     has_anomaly = any(map(schedule.shows_anomaly, executions))
     reasons = () if has_anomaly else map(schedule.explain_vacuity, executions)
     remedy = "look for triggers, policies or a proxy that interfere with new tables"
+    name = name_doubt("untested-anomaly", schedule.name)
     return Account(
         exercised=(Exercise("schedule", len(runs)), Exercise("transaction", total, parts)),
-        untested=tuple(Doubt(f"at {level}, {reason}", remedy) for reason in dict.fromkeys(reasons) if reason),
+        untested=tuple(
+            Doubt(f"at {level}, {reason}", remedy, name=name) for reason in dict.fromkeys(reasons) if reason
+        ),
     )
 
 

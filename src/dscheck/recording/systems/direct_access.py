@@ -15,6 +15,7 @@ from contextvars import ContextVar
 from functools import cache
 from typing import Any, Final
 
+from dscheck.common.account import Doubt
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.node import Node
 
@@ -61,9 +62,9 @@ class DirectAccesses:
             runtime.report_direct_access(self.first)
 
 
-def describe_access(access: str, *, is_simulated: bool) -> str:
+def doubt_access(access: str, *, is_simulated: bool) -> Doubt:
     problem = "which has only a copy of them, and no faults" if is_simulated else "which no fault stops"
-    return f"{access} from the clients' host, {problem}; {_REMEDY}"
+    return Doubt(f"{access} from the clients' host, {problem}", _REMEDY, name="direct-access")
 
 
 def _list_texts(value: object) -> Iterator[str]:

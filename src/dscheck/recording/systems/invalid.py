@@ -14,6 +14,7 @@ from __future__ import annotations
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.user_frames import frames_of, is_user_code
 
 _MARK: Final = "dscheck_invalid_request"
 """The attribute of a marked error, which holds the text of the request."""
@@ -38,8 +39,27 @@ def mark_invalid(error: Exception, *request: object) -> Exception:
     return error
 
 
+def raise_if_asserted(error: BaseException) -> None:
+    """Raise DscheckError for a failed `assert` of the user's, which `errors` must not hide.
+
+    It is no finding, because `assert reply.ok` may fail after any fault.
+    """
+    if (
+        isinstance(error, AssertionError)
+        and (frames := frames_of(error))
+        and is_user_code(frames[0].filename)
+    ):
+        message = str(error).strip().partition("\n")[0]
+        raise DscheckError(
+            f"{frames[0].filename}, line {frames[0].lineno}: an assertion of the system failed"
+            f"{f': {message}' if message else ''}. If that shows a violation, move it to the workload. "
+            "If it shows a failed request, raise another exception, and list that in `errors`."
+        ) from error
+
+
 def raise_if_invalid(error: BaseException) -> None:
-    """Raise DscheckError with the request and the system's message if `error` or its cause is marked."""
+    """Raise DscheckError if `error` or its cause is marked, or if it is a failed `assert` of the user's."""
+    raise_if_asserted(error)
     cause: BaseException | None = error
     while cause is not None:
         if (request := getattr(cause, _MARK, None)) is not None:

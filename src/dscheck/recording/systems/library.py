@@ -10,12 +10,13 @@ from functools import partial
 from itertools import repeat
 from typing import Any, ClassVar, Final
 
+from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.recording.node_commands import Unfinished
 from dscheck.recording.processes import NotReadyError, split_command
 from dscheck.recording.runtime import get_runtime, sleep
 from dscheck.recording.systems.command_system import CommandSystem
-from dscheck.recording.systems.direct_access import DirectAccesses, describe_access
+from dscheck.recording.systems.direct_access import DirectAccesses, doubt_access
 from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.interfaces import INTERFACES
 from dscheck.recording.systems.invalid import raise_if_invalid
@@ -375,9 +376,9 @@ class LibrarySystem(CommandSystem):
             self.servers[node].start()
         self._wait_for_ports([self.nodes[node] for node in nodes])
 
-    def _list_fault_warnings(self) -> Sequence[str]:
+    def _list_fault_doubts(self) -> Sequence[Doubt]:
         access = self._direct_accesses and self._direct_accesses.first
-        return [describe_access(access, is_simulated=False)] if access else []
+        return [doubt_access(access, is_simulated=False)] if access else []
 
     def _get_step_argument(self, index: int) -> Node:
         return self.nodes[index]

@@ -27,6 +27,7 @@ from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.direct_access import DirectAccesses
 from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.interfaces import MissingMethodError, describe_workloads, find_interface
+from dscheck.recording.systems.invalid import raise_if_asserted
 from dscheck.recording.systems.node import Node
 from dscheck.recording.systems.system import NoEffect
 
@@ -126,9 +127,10 @@ class LibrarySession(Consumer):
             return thread.call(function, seconds, context)
         except NoEffect, DscheckError:
             raise
-        except self._library_errors as error:
-            raise UnknownOutcomeError(f"{type(error).__name__}: {error}") from error
         except Exception as error:
+            raise_if_asserted(error)
+            if isinstance(error, self._library_errors):
+                raise UnknownOutcomeError(f"{type(error).__name__}: {error}") from error
             raise self._describe_unlisted(name, error) from error
 
     def close(self) -> None:

@@ -21,6 +21,7 @@ from types import FunctionType, ModuleType
 from typing import Any, ClassVar, Final, Self, cast
 
 from dscheck._compat import aliases, overrides
+from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
 from dscheck.harness.roles import name_replicas
@@ -171,6 +172,8 @@ class System(ABC, metaclass=aliases.Overridable):
     """The signal that shuts a server down gracefully."""
     default_workload: ClassVar[str] = cast("str", OfferedWorkload())
     """The workload of a run that names none. The default is a descriptor that chooses it by `offers`."""
+    accepted_doubts: ClassVar[tuple[str, ...]] = ()
+    """The names of the doubts despite which its runs pass, as for `--accept`."""
     server_program: ClassVar[Program | None] = None
     """The program that `find_server` looks for; None if the user cannot choose one."""
     server_settings: ServerSettings = ServerSettings({})
@@ -373,7 +376,7 @@ class System(ABC, metaclass=aliases.Overridable):
         """Return the node that all others follow, or None while any node is down or disagrees."""
         return 0 if self.has_leader and self.answers() else None
 
-    def _list_fault_warnings(self) -> Sequence[str]:
+    def _list_fault_doubts(self) -> Sequence[Doubt]:
         """Return what the faults of a real run could not reach."""
         return ()
 

@@ -33,6 +33,7 @@ from dscheck.recording.systems.system import NoEffect, Session, System
 if TYPE_CHECKING:
     from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 
+WRITING_TRANSACTION: Final = "writing transaction"
 _FILL_BATCH_ROWS: Final = 4_000
 _MAX_ERROR_CHARS: Final = 500
 _OTHER_FINAL_FUNCTIONS: Final = ("dequeue", "range")
@@ -233,6 +234,8 @@ class Client:
         error = end if isinstance(end, Exception) else None
         if isinstance(end, Exception):
             self.progress.attempts.record_failure(kinds, summarize_error(end))
+            if kinds and not isinstance(end, NoEffect):
+                self.progress.attempts.record_timeout(kinds[-1], start, monotonic_ns(), end)
         elif end.outcome == "ok":
             self.progress.attempts.record_success(kinds)
             self.progress.successes += 1
@@ -267,7 +270,7 @@ def _classify(transaction: Transaction, only_reads: bool) -> list[str]:
     if only_reads:
         kinds.append("read-only transaction")
     elif transaction.outcome != "ok" or accesses - {"r"}:
-        kinds.append("writing transaction")
+        kinds.append(WRITING_TRANSACTION)
     return kinds
 
 
@@ -311,7 +314,9 @@ class Workload(ABC, metaclass=aliases.Overridable):
     header: ClassVar[Mapping[str, Any]] = {}
     """The header of the history, such as its data type."""
     verify_level: ClassVar[str] = ""
-    """The consistency level that `--verify` checks. The default is the level that the system claims."""
+    """The consistency level that is checked. The default is the level that the system claims."""
+    accepted_doubts: ClassVar[tuple[str, ...]] = ()
+    """The names of the doubts despite which its runs pass, as for `--accept`."""
     _final_read_fits_any_act = False
     """Whether `finish` reads a whole set, queue or log, and so also sees what a subclass's `act` wrote."""
     _assumptions: tuple[str, ...] = ()

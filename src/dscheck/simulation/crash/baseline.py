@@ -77,7 +77,7 @@ def establish_baseline(host: FolderHost, command: Sequence[str], check: str) -> 
     checker, check_account = _read_check(host, check, first)
     account = evidence.account_for_folder(folder) + first.account + command_account + check_account
     if first.has_effect:
-        account += _warn_of_weak_check(checker, folder, first.final)
+        account += _doubt_weak_check(checker, folder, first.final)
     return Baseline(first, checker, account)
 
 
@@ -91,7 +91,7 @@ def _read_command(host: FolderHost, command: Sequence[str]) -> tuple[FirstRun, A
     if not literal.kept_names:
         return _require(first), _account_for(literal)
     if isinstance(first, FirstRun) and first.has_effect and not first.changed_names & literal.kept_names:
-        return first, Account(warnings=tuple(literal.describe_kept_names())) + _account_for(literal)
+        return first, Account(assumptions=tuple(literal.describe_kept_names())) + _account_for(literal)
     copied, watched_mappings = host.copied, host.watched_mappings
     second = _attempt(partial(_run_command, host, command, as_path))
     if isinstance(second, FirstRun):
@@ -112,7 +112,8 @@ def _read_check(host: FolderHost, check: str, first: FirstRun) -> tuple[Checker,
     if not isinstance(checker, Checker):
         return other, _account_for(as_path)
     name = min(literal.kept_names)
-    doubt = Doubt(f"`{name}` in the check may be a word or the folder", f"write '{name}' or ./{name}")
+    reason = f"`{name}` in the check may be a word or the folder"
+    doubt = Doubt(reason, f"write '{name}' or ./{name}", name="ambiguous-word")
     return checker, _account_for(literal) + Account(untested=(doubt,))
 
 
@@ -193,15 +194,22 @@ def _describe_end(exit_status: int | None) -> str:
     return f"exits with {exit_status}"
 
 
-def _warn_of_weak_check(checker: Checker, folder: Folder, final: State) -> Account:
-    """An empty folder is no damage if it was empty before. Its files are emptied instead."""
-    if folder.names:
-        entries, damage = Content(Folder(folder.path, {})), "in an empty folder"
-        is_damaged = len(final.entries) > 0
-    else:
-        files = {name: Entry(mode, b"") for name, (mode, _) in final.entries.items() if stat.S_ISREG(mode)}
-        entries, damage = final.entries.update(files), "if all files are empty"
-        is_damaged = entries != final.entries
-    if not is_damaged or not checker.run(final._replace(entries=entries)).has_passed:
+def _doubt_weak_check(checker: Checker, folder: Folder, final: State) -> Account:
+    """Damage the command's result, and return a doubt if the check passes even so.
+
+    If the command only adds files, an early crash leaves none of them. So a check may allow their absence,
+    provided that it rejects empty ones.
+    """
+    damages: dict[str, Content] = {}
+    if folder.names and final.entries:
+        damages["in an empty folder"] = Content(Folder(folder.path, {}))
+    if not any(name in folder.names for name in final.entries.changes):
+        new = {name: entry for name, entry in final.entries.changes.items() if entry}
+        files = {name: Entry(mode, b"") for name, (mode, _) in new.items() if stat.S_ISREG(mode)}
+        if (emptied := final.entries.update(files)) != final.entries:
+            damages["if all new files are empty"] = emptied
+    answers = (checker.run(final._replace(entries=entries)) for entries in damages.values())
+    if not damages or not all(answer.has_passed for answer in answers):
         return Account()
-    return Account(warnings=(f"the check passes even {damage}, so it may not notice lost data",))
+    reason = f"the check passes even {next(iter(damages))}, so it may not notice lost data"
+    return Account(untested=(Doubt(reason, "let it fail if a file is missing or empty", name="weak-check"),))

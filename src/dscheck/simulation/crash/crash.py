@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress
 from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError, from_arguments
@@ -31,7 +32,10 @@ def crash(
     *,
     folder: str | os.PathLike[str],
     check: str,
+    env: Variables | None = None,
+    writable: Paths = (),
     faults: Sequence[str] = (),
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     points: int = CrashRequest.points,
@@ -51,9 +55,12 @@ def crash(
         command: the program and its arguments. It runs in a copy of the folder.
         folder: the files before the command. They are never changed.
         check: a line for the shell. It runs in each damaged folder, and exits with 0 if that is intact.
+        env: variables for the programs: a dict, or a list of `NAME` and `NAME=VALUE`.
+        writable: your files and folders that the programs may change.
         faults: some of "kill", "power", "disk-full" and "sync-error"; by default all.
-        allow_vacuous: accept a pass despite its doubts.
-        strict: make each warning a doubt.
+        accept: the names of the doubts despite which the test passes.
+        allow_vacuous: accept all doubts.
+        strict: make it a doubt if anything was only sampled, such as the outcomes of a power loss.
         points: the most points for each fault. If the command has more, a pass is undecided.
         run_timeout: the simulated seconds for one run of the command, or of the check.
         seconds: the limit on real time. A test that it cuts short is undecided, unless it has a violation.
@@ -79,21 +86,22 @@ def crash(
         raise DscheckError(f"{into} already exists: name a new folder")
     for output in (into, checkpoint):
         require_outside(output, folder)
-    try:
-        host = FolderHost(original, request.run_timeout, budget)
-    except UnsupportedError as error:
-        raise DscheckError(f"cannot run a crash test on this system: {error}") from error
-    session = _Session(host, [os.fspath(word) for word in command], check, request, budget, progress)
-    stop = ""
-    with closing(host):
+    with grant(env, writable):
         try:
-            session.run()
-        except LimitReached as limit:
-            stop = STOP_REASONS[limit.limit]
-        except KeyboardInterrupt:
-            if raise_on_interrupt:
-                raise
-            stop = STOP_REASONS["interrupted"]
+            host = FolderHost(original, request.run_timeout, budget)
+        except UnsupportedError as error:
+            raise DscheckError(f"cannot run a crash test on this system: {error}") from error
+        session = _Session(host, [os.fspath(word) for word in command], check, request, budget, progress)
+        stop = ""
+        with closing(host):
+            try:
+                session.run()
+            except LimitReached as limit:
+                stop = STOP_REASONS[limit.limit]
+            except KeyboardInterrupt:
+                if raise_on_interrupt:
+                    raise
+                stop = STOP_REASONS["interrupted"]
     result = session.build_result(stop)
     return result if into is None else result.save(Path(into))
 
@@ -150,7 +158,10 @@ class _Session:
     def build_result(self, stop: str) -> CrashTest:
         """`stop` says why the test has ended early, if it has."""
         account = self._build_account(self.baseline, stop) if self.baseline else Account()
-        account += Account(allow_vacuous=self.request.allow_vacuous, strict=self.request.strict)
+        request = self.request
+        account += Account(
+            accepted=tuple(request.accept), allow_vacuous=request.allow_vacuous, strict=request.strict
+        )
         return CrashTest(
             self.command,
             account,
@@ -170,17 +181,17 @@ class _Session:
         account = evidence.account_for_caveats(caveats, self.request.list_faults()) + baseline.account
         if not baseline.first.has_effect:
             remedy = f"it runs in a copy of {folder.path}; name the folder that it writes"
-            doubt = Doubt.of_vacuity("no call of the command changes the folder", remedy)
+            doubt = Doubt.of_vacuity("no call of the command changes the folder", remedy, name="no-change")
             account += Account(untested=(doubt,))
         elif not baseline.first.changed_names:
-            account += Account(untested=(Doubt("the command's changes have no point between them"),))
+            doubt = Doubt("the command's changes have no point between them", name="no-point")
+            account += Account(untested=(doubt,))
         if self.tests:
             account += evidence.account_for_tests(self.tests, stop)
         if self.host.has_overlay and (changed := folder.find_change()):
             reason = (
                 f"another program has changed {changed} during the test, so its runs saw different folders"
             )
-            account += Account(
-                untested=(Doubt(reason, "test a folder that nothing else uses"),), warnings=(reason,)
-            )
+            doubt = Doubt(reason, "test a folder that nothing else uses", name=evidence.CHANGED_FOLDER)
+            account += Account(untested=(doubt,))
         return account

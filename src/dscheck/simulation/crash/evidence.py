@@ -7,7 +7,7 @@ import stat
 from collections.abc import Collection, Iterator, Sequence, Set
 from typing import Final
 
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.simulation.crash.commands import CACHE_FOLDER
@@ -20,6 +20,9 @@ from dscheck.simulation.machines.machine import Caveats
 
 _HARMLESS_CALLS: Final = ("ioctl 0x40049409", "ioctl 0xc020660b")
 """`FICLONE`, which `cp` tries first, fails on a machine's disk as on ext4. `FS_IOC_FIEMAP` only reads."""
+CHANGED_FOLDER: Final = "changed-folder"
+"""The name of the only doubt that may explain a failure."""
+_HOME_CACHE: Final = ".cache"
 HIDDEN_FROM_CHECK: Final = "sees no owners, hard links, extended attributes or times that the command sets"
 _ASSUMPTIONS: Final = {
     KILL: f"one schedule of threads; no fault during the check, which {HIDDEN_FROM_CHECK}",
@@ -31,12 +34,10 @@ _ASSUMPTIONS: Final = {
 
 
 def account_for_folder(folder: Folder) -> Account:
-    warnings = []
-    if folder.special_files:
-        warnings.append(
-            f"the copies of the folder lack {_join(folder.special_files)}, which are no regular files"
-        )
-    return Account(warnings=tuple(warnings))
+    if not (files := folder.special_files):
+        return Account()
+    reason = f"the copies of the folder lack {_join(files)}, which are no regular files"
+    return Account(untested=(Doubt(reason, "remove them, if the command needs none", name="special-files"),))
 
 
 def list_lasting_mappings(run: Run, final: State) -> frozenset[str]:
@@ -49,23 +50,37 @@ def account_for_run(run: Run, final: State, watched: Set[str]) -> Account:
 
     `watched` are the mapped files whose stores were to be its operations.
     """
-    warnings, left_out = [], []
-    if files := [f"~/{name}" for name, entry in final.home.items() if entry and stat.S_ISREG(entry.mode)]:
-        warnings.append(f"the command writes {_join(files)} in a private home, which no fault damages")
+    doubts, left_out = [], []
+    remedy = f"choose a {format_option('folder')} that includes them, if they matter"
+    home = {name for name, entry in final.home.items() if entry and stat.S_ISREG(entry.mode)}
+    if caches := {name for name in home if is_within(name, _HOME_CACHE)}:
+        what = f"the writes to {_join([f'~/{name}' for name in caches])}"
+        left_out.append(Omission(what, len(caches), "no fault damages a cache", name="cache-writes"))
+    if files := [f"~/{name}" for name in home - caches]:
+        reason = f"the command writes {_join(files)} in a private home, which no fault damages"
+        doubts.append(Doubt(reason, remedy, name="home-writes"))
     unseen = (name for name in run.outside_files if not run.machine.is_in_home(name))
     if files := [name for name in unseen if not is_within(name, CACHE_FOLDER)]:
-        warnings.append(f"the command leaves {_join(files)} outside the folder, which the check does not see")
+        reason = f"the command leaves {_join(files)} outside the folder, which the check does not see"
+        doubts.append(Doubt(reason, remedy, name="outside-files"))
     lasting = list_lasting_mappings(run, final)
     if missed := lasting if run.machine.has_missed_stores() else lasting - watched:
         reason = "there are too many, or system calls write to the shared mapping too"
         what = f"some points between the stores to {_join(missed)}"
-        left_out.append(Omission(what, len(missed), reason, may_hide_violation=True))
+        left_out.append(Omission(what, len(missed), reason, may_hide_violation=True, name="missed-stores"))
     if mapped := {name for name in run.machine.list_mapped_files() if not os.path.isabs(name)} - lasting:
-        warnings.append(f"there is no point between the stores to the shared mapping of {_join(mapped)}")
+        what = f"the points between the stores to the shared mapping of {_join(mapped)}"
+        left_out.append(
+            Omission(what, len(mapped), "it does not outlast the command", name="temporary-mapping")
+        )
     if run.machine.has_threads():
         what, reason = "the command's background processes", "they are killed when it exits"
-        left_out.append(Omission(what, 1, reason, "let it wait for them", may_hide_violation=True))
-    return Account(warnings=tuple(warnings), left_out=tuple(left_out))
+        left_out.append(
+            Omission(
+                what, 1, reason, "let it wait for them", may_hide_violation=True, name="background-processes"
+            )
+        )
+    return Account(untested=tuple(doubts), left_out=tuple(left_out))
 
 
 def account_for_caveats(caveats: Caveats, faults: Collection[str]) -> Account:
@@ -78,24 +93,34 @@ def account_for_caveats(caveats: Caveats, faults: Collection[str]) -> Account:
                 "files outside the folder are read-only",
                 f"choose a {format_option('folder')} that includes them",
                 may_hide_violation=True,
+                name="outside-writes",
             )
         )
     if POWER in faults:
         if caveats.syncs:
             reason = f"the disk model does not follow {_join(caveats.syncs)}"
-            left_out.append(Omission("the unsynced data", 1, reason, may_hide_violation=True))
+            left_out.append(
+                Omission("the unsynced data", 1, reason, may_hide_violation=True, name="unmodelled-sync")
+            )
         for name, reason in sorted(caveats.spared_files.items()):
-            left_out.append(Omission(f"the unsynced data of {name}", 1, reason, may_hide_violation=True))
-    return Account(left_out=tuple(left_out), warnings=tuple(_warn_of_calls(caveats)))
+            left_out.append(
+                Omission(
+                    f"the unsynced data of {name}", 1, reason, may_hide_violation=True, name="spared-files"
+                )
+            )
+    if "io_uring_setup" in caveats.withheld:  # many kernels lack it too, so a program has another way
+        reason = "the simulation has no io_uring, so only the command's other way of writing was tested"
+        left_out.append(Omission("any use of io_uring", 1, reason, name="io-uring"))
+    return Account(left_out=tuple(left_out), untested=tuple(_doubt_calls(caveats)))
 
 
-def _warn_of_calls(caveats: Caveats) -> Iterator[str]:
-    if calls := [call for call in caveats.system_calls - {*_HARMLESS_CALLS} if not call.endswith("xattr")]:
-        yield f"the simulation does not follow the effects of {_join(calls)}"
+def _doubt_calls(caveats: Caveats) -> Iterator[Doubt]:
+    for call in sorted(caveats.system_calls - {*_HARMLESS_CALLS}):
+        if not call.endswith("xattr"):
+            reason = f"the simulation does not follow the effects of {call}"
+            yield Doubt(reason, name=name_doubt("unfollowed-call", call))
     if caveats.denials:
-        yield f"the simulation has denied {_join(caveats.denials)}"
-    if "io_uring_setup" in caveats.withheld:
-        yield "the simulation has no io_uring, so only the command's other way of writing was tested"
+        yield Doubt(f"the simulation has denied {_join(caveats.denials)}", name="denied-calls")
 
 
 def account_for_tests(tests: Sequence[FaultTest], stop: str) -> Account:
@@ -110,12 +135,19 @@ def account_for_tests(tests: Sequence[FaultTest], stop: str) -> Account:
             )
             reason = "the command has diverged" if test.has_diverged else "beyond the limit"
             remedy = "" if stop or test.has_diverged else remedy
-            left_out.append(Omission(what, count, stop or reason, remedy, may_hide_violation=True))
+            left_out.append(
+                Omission(what, count, stop or reason, remedy, may_hide_violation=True, name="untried-points")
+            )
         if not test.failure and (count := len(test.sampled_points)):
             what = f"some outcomes of a power loss at {plural(count, 'point')}"
-            left_out.append(Omission(what, count, "so much was unsynced that only a sample was tried"))
+            left_out.append(
+                Omission(
+                    what, count, "so much was unsynced that only a sample was tried", name="sampled-outcomes"
+                )
+            )
         if test.has_diverged:
-            doubts.append(Doubt("the command's file operations differ between runs, so points were missed"))
+            reason = "the command's file operations differ between runs, so points were missed"
+            doubts.append(Doubt(reason, name="diverged"))
         account += Account(left_out=tuple(left_out), untested=tuple(doubts))
     if counts := {test.fault: len(test.tried) for test in tests if test.tried}:
         states = set[str]().union(*(test.states for test in tests))

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from os import PathLike
 from typing import Annotated, Final
 
-from dscheck.common.account import check_strictness
+from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.options import Option, OptionError, require_positive
-from dscheck.common.shared_options import ALLOW_VACUOUS, CHECKPOINT, FAULT, STRICT, TIME, WORKERS
+from dscheck.common.shared_options import ACCEPT, ALLOW_VACUOUS, CHECKPOINT, FAULT, STRICT, TIME, WORKERS
 from dscheck.common.spelling import suggest
 
 KILL: Final = "kill"
@@ -32,6 +32,7 @@ class CrashRequest:
     """Invalid values raise OptionError."""
 
     faults: Annotated[Sequence[str], _FAULTS] = ()
+    accept: Annotated[str | Iterable[str], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     points: Annotated[int, _POINTS] = 200
@@ -43,6 +44,7 @@ class CrashRequest:
     def __post_init__(self) -> None:
         require_positive(self, "points", "run_timeout", "seconds", "workers")
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        object.__setattr__(self, "accept", parse_accepted(self.accept))
         if isinstance(self.faults, str):
             raise OptionError(f"faults={self.faults!r}: write a list, as in [{self.faults!r}]")
         for fault in self.faults:

@@ -16,12 +16,14 @@ from dscheck.common.formatting import format_duration, join_first, join_with_or,
 from dscheck.common.notices import Notice, describe_notices
 from dscheck.common.option_names import format_option
 from dscheck.common.outcome import Outcome
+from dscheck.common.redaction import mask_folder
 from dscheck.common.report.html import render_page
 from dscheck.common.report.tree import Block, Check, Fact, Facts, Preformatted, Report
 from dscheck.common.stored import CRASH
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.simulation.crash.diagnosis import advise, describe_damage
+from dscheck.simulation.crash.evidence import CHANGED_FOLDER
 from dscheck.simulation.crash.faults import FaultTest, Trial
 from dscheck.simulation.crash.folders import Folder
 from dscheck.simulation.crash.request import DISK_FULL, KILL, POWER, SYNC_ERROR
@@ -113,7 +115,8 @@ class CrashTest(Outcome):
 
     def _list_doubts_and_warnings(self) -> list[Notice]:
         if self.verdict is Verdict.VIOLATED:  # what was not tested does not affect it
-            return Account(warnings=self.account.warnings).list_notices()
+            doubts = (doubt for doubt in self.account.untested if doubt.name == CHANGED_FOLDER)
+            return Account(untested=tuple(doubts)).list_notices()
         return self.account.list_notices()
 
     def report(self) -> Report:
@@ -214,6 +217,7 @@ class CrashTest(Outcome):
                     trial.state.entries.write_to(path / test.fault)
                     if trial.state.output:
                         (path / f"{test.fault}-output.txt").write_bytes(trial.state.output)
+                mask_folder(path)
             except OSError as error:
                 raise DscheckError(f"cannot write to {path}: {error.strerror}") from error
         return replace(self, into=path)

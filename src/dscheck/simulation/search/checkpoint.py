@@ -28,7 +28,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.checkpoints import (
     CheckpointError,
     OutdatedCheckpointError,
@@ -37,10 +37,11 @@ from dscheck.common.checkpoints import (
     wrap_write_errors,
 )
 from dscheck.common.files import atomic_write
+from dscheck.common.redaction import blank, mask_json
 from dscheck.common.stored import Format
 from dscheck.common.version import version
 from dscheck.harness.plan import CallStep, FaultStep
-from dscheck.recording.assertions.results import AssertionCounts
+from dscheck.recording.assertions.results import AssertionCounts, Label
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.points.aims import Aim
 from dscheck.simulation.points.coverage import Coverage, Hit
@@ -71,7 +72,7 @@ _SHAPE: Final = {
 _STORED_STATUSES: Final = ("passed", "vacuous", "too large")
 _SUMMARY_CLASSES: Final = (
     *(Counter, defaultdict),
-    *(Summary, Statistics, AssertionCounts, Caveats, Account, Doubt, Difference),
+    *(Summary, Statistics, AssertionCounts, Label, Caveats, Account, Doubt, Omission, Difference),
     *(Coverage, Hit, Aim, Point, Feedback, Discovery, Novelty),
     *(Parent, Settings, OpenPlan, FaultRule, Action, CallStep, FaultStep, Occurrence),
 )
@@ -97,7 +98,7 @@ class Checkpoint:
     def __init__(self, folder: Path, setup: Setup) -> None:
         self.folder, self._file, self._runs = folder, folder / "search.json", folder / "runs"
         self._start_time = time.time_ns()
-        options = json.loads(json.dumps({"dscheck": version(), **setup.describe_options()}))
+        options = json.loads(mask_json(json.dumps({"dscheck": version(), **setup.describe_options()})))
         stored = read_checkpoint_file(self._file, _FORMAT, _SHAPE)
         if stored is None and self._runs.exists():
             raise CheckpointError(f"{self._runs} is not from a checkpoint: choose another folder")
@@ -162,7 +163,7 @@ class Checkpoint:
         """The digests come first, so that no summary is stored without them."""
         self._add_files(list_sources(summary.host_files))
         # A report gives the simulated time beside the real time, which is that of one search.
-        content = pickle.dumps(replace(summary, run=None, host_files=frozenset(), simulated_time=0))
+        content = blank(pickle.dumps(replace(summary, run=None, host_files=frozenset(), simulated_time=0)))
         with wrap_write_errors(self.folder):
             self._runs.mkdir(exist_ok=True)
             with atomic_write(self._runs / str(summary.seed)) as temporary:

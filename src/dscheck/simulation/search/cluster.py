@@ -150,8 +150,7 @@ class _Batch:
 
 def run_on_cluster(runner: Runner, budget: Budget, cluster: Cluster, seeds: Seeds) -> Summaries:
     """Yield the summary of each seed's run, in any order."""
-    # All machines must use the same kind of time as this one, virtual or real.
-    setup = replace(runner.setup, real_time=not runner.host.is_virtual)
+    setup = runner.setup
     workload_class, sources = setup.workload.workload_class, None
     if not workload_class.__module__.startswith("dscheck."):
         require_importable(workload_class)
@@ -185,9 +184,6 @@ def _run_batch(batch: _Batch) -> list[Summary]:
             stack.enter_context(temporary_imports(root))
             setup = replace(setup, workload=WorkloadFactory(f"{file}:{setup.workload.source}"))
         runner = stack.enter_context(open_runner(setup))
-        # That machine cannot simulate time, so its runs would not be the same as elsewhere.
-        if runner.real_time_reason and not setup.real_time:
-            raise ClusterError(f"on a machine of the cluster, {runner.real_time_reason}")
         stack.enter_context(runner.pinned())
         for draft in batch.drafts:
             summaries.append(run_draft(runner, budget, batch.first_seed, draft))

@@ -19,6 +19,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple
 
+from dscheck.common.redaction import mask, mask_json
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
 from dscheck.harness.plan import SECOND
@@ -98,7 +99,8 @@ class _Streams(NamedTuple):
 
     @classmethod
     def of(cls, run: Run) -> _Streams:
-        return cls([message.to_json_line() for message in run.messages], run.history, run.logs)
+        logs = {node: mask(log) for node, log in run.logs.items()}
+        return cls([message.to_json_line() for message in run.messages], mask_json(run.history), logs)
 
 
 def compare_runs(first: Run, second: Run) -> Difference | None:
@@ -173,7 +175,7 @@ def _compare_streams(first: _Streams, run: Run) -> Iterator[Difference]:
 
 def _compare_logs(seed: int, node: str, first: bytes, chunks: Sequence[Chunk]) -> Iterator[Difference]:
     """A saved log has no times, so both runs' lines get those of the second run."""
-    second = b"".join(chunk.data for chunk in chunks)
+    second = mask(b"".join(chunk.data for chunk in chunks))
     # Of a long log, only the end is kept. If the second is a prefix, the time of the difference is unknown.
     if first.startswith(second) or max(len(first), len(second)) >= KEPT_LOG_BYTES:
         return
@@ -181,7 +183,7 @@ def _compare_logs(seed: int, node: str, first: bytes, chunks: Sequence[Chunk]) -
     start, end, time = second.rfind(b"\n", 0, shared) + 1, 0, 0
     for chunk in chunks:
         if end <= shared:
-            time, end = chunk.time, end + len(chunk.data)
+            time, end = chunk.time, end + len(mask(chunk.data))
     lines = (
         [_Event(time, node, line) for line in log[start:].split(b"\n", 1)[:1] if line]
         for log in (first, second)

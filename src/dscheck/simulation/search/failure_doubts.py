@@ -5,6 +5,8 @@ For example, a node may hang only because it waits for a system call that is not
 
 from __future__ import annotations
 
+from typing import Final
+
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
@@ -17,29 +19,36 @@ from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE
 from dscheck.simulation.trace import Run, list_struck_kinds
 
+_SIMULATION: Final = "caused-by-simulation"
+"""The name of these doubts. Accepting it has no effect, since the run has failed."""
+
 
 def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
     """Return why a correct program might have failed like this, only because it was simulated."""
     caveats = run.caveats
     if caveats.outside_files:
-        return Doubt(describe_outside_files(caveats, host), "make it write to its working directory")
+        return Doubt(
+            describe_outside_files(caveats, host), "make it write to its working directory", name=_SIMULATION
+        )
     if caveats.denials:
         remedy = "turn that use off, or see whether it also fails in real time"
         if host.isolation_failure:
             remedy += f" or with namespaces ({explain(host.isolation_failure)})"
-        return Doubt(describe_denials(caveats), remedy)
+        return Doubt(describe_denials(caveats), remedy, name=_SIMULATION)
     if run.failure and run.failure.kind == "hang":
         remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
         if caveats.system_calls:
             calls = join_first(sorted(caveats.system_calls))
-            return Doubt(f"the program may wait for a system call that is not simulated: {calls}", remedy)
+            reason = f"the program may wait for a system call that is not simulated: {calls}"
+            return Doubt(reason, remedy, name=_SIMULATION)
         if caveats.was_preempted and not run.start_time:  # 0 until all nodes have started
             reason = "the program computed for long without a system call, while simulated time went on"
-            return Doubt(reason, f"raise {format_option('init_timeout')}, or {remedy}")
+            return Doubt(reason, f"raise {format_option('init_timeout')}, or {remedy}", name=_SIMULATION)
     if not run.failure and _is_only_unavailable(check) and _seems_overloaded(run):
         return Doubt(
             f"calls may have timed out only because each node had {DEFAULT_CLIENTS_PER_NODE} clients",
             f"use Maelstrom's default, {format_option('concurrency', '1n')}",
+            name=_SIMULATION,
         )
     return None
 

@@ -22,7 +22,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import check_writable, create_folder
 from dscheck.common.formatting import join_first
@@ -85,7 +84,7 @@ def check_new_folder(path: Path) -> None:
 def save_run[Result: Simulation](result: Result, path: Path | None = None) -> Result:
     """Write the run that a result shows to a new folder, by default WORKLOAD-SEED, numbered if it exists.
 
-    Return the result with its folder, or with a warning: a full disk must not lose the finding.
+    Return the result with its folder, or with a note: a full disk must not lose the finding.
     """
     if (trial := result._example) is None:
         return result
@@ -96,13 +95,11 @@ def save_run[Result: Simulation](result: Result, path: Path | None = None) -> Re
         with create_folder(path, numbered=os.path.lexists(path)) as folder:
             _write_run(folder, setup, trial)
             # A node's file is missing if it could not be read after the run, or cannot be written here.
-            warnings = _describe_unsaved(trial.run.caveats.unread_files | _write_files(folder, trial.run))
-            saved = replace(result, folder=folder, account=result.account + Account(warnings=tuple(warnings)))
+            notes = _describe_unsaved(trial.run.caveats.unread_files | _write_files(folder, trial.run))
+            saved = replace(result, folder=folder, _notes=(*result._notes, *notes))
             (folder / "page.html").write_text(saved.to_html(), "utf-8")
     except (OSError, DscheckError) as error:
-        return replace(
-            result, account=result.account + Account(warnings=(f"the run was not saved: {error}",))
-        )
+        return replace(result, _notes=(*result._notes, f"the run was not saved: {error}"))
     return saved
 
 

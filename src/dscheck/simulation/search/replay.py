@@ -15,7 +15,6 @@ from pathlib import Path
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
-from dscheck.common.notices import Notice
 from dscheck.common.platforms import require_posix
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
@@ -72,15 +71,15 @@ class Replay(Simulation):
         """A replay does not test which faults are needed."""
         yield from ()
 
-    def _list_doubts_and_warnings(self) -> Iterator[Notice]:
+    def _list_notes(self) -> Iterator[Fact]:
         """Add the points that the run has missed."""
-        yield from super()._list_doubts_and_warnings()
+        yield from super()._list_notes()
         run = self._example.run
         reached = {fault.point for fault in run.faults}
         for step in run.plan.steps:
             is_due = step.time <= run.simulated_time - run.start_time
             if isinstance(step, FaultStep) and step.point and step.point not in reached and is_due:
-                yield Notice("warning", f"{step.fault} was aimed {step.point}, which did not happen")
+                yield Fact("note", f"{step.fault} was aimed {step.point}, which did not happen", "warning")
 
     def _list_next_steps(self) -> Iterator[Fact]:
         yield from self._file_differences
@@ -120,7 +119,7 @@ def replay_folder(
     if into:
         check_new_folder(into)
     setup = saved.setup.prepare_replay(command, workload, saved.place, announce)
-    budget, tally = Budget(Limits()), Tally()
+    budget, tally = Budget(Limits()), Tally(setup.build_acceptance())
     with saving_failed_start(into) if into else nullcontext():
         runner, trial = _repeat(setup, saved, budget)
         # An exit at the start is an error, unless it is the saved failure.

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Final, get_args
 
-from dscheck.common.account import check_strictness
+from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, OptionError, from_arguments, require_positive
 from dscheck.common.shared_options import (
+    ACCEPT,
     ALLOW_VACUOUS,
     CLUSTER,
     CONSISTENCY,
@@ -117,6 +118,7 @@ class SimulationRequest:
     runs: Annotated[int | None, _RUNS] = None
     seed: Annotated[int, _SEED] = 0
     consistency: Annotated[Sequence[str], _CONSISTENCY] = ()
+    accept: Annotated[str | Iterable[str], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     time: Annotated[float | None, _TIME] = None
@@ -132,6 +134,7 @@ class SimulationRequest:
     def __post_init__(self) -> None:
         require_positive(self, "runs", "time", "workers", "seconds")
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        object.__setattr__(self, "accept", parse_accepted(self.accept))
         for name in ("seed", "shrink"):
             if not isinstance(value := getattr(self, name), int) or value < 0:
                 raise OptionError(f"{name}={value!r}: write an integer, 0 or more")

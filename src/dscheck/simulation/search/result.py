@@ -66,7 +66,7 @@ class Simulation(Outcome):
     failure: FailedRun | None
     """The failed run with the lowest seed: its `seed`, shrunk `plan`, `needed_faults` and `verification`."""
     undecided: Mapping[int, str]
-    """By seed, why a run neither passed nor failed: it reached a limit, or did not recover."""
+    """By seed, why a run neither passed nor failed: it reached a limit, or has a doubt."""
     given_up_levels: tuple[str, ...] = ()
     """The levels that a limit left undecided in a run that passed without them."""
     repeated: int
@@ -91,6 +91,8 @@ class Simulation(Outcome):
     _coverage: Coverage = field(default_factory=Coverage)
     _continuation: Continuation = field(default_factory=Continuation)
     _limits_of_pass: tuple[str, ...] = ()
+    _notes: tuple[str, ...] = ()
+    """Remarks on shrinking and saving."""
     _setup: Setup
     _example: Trial | None
     """The run that the page and the folder show."""
@@ -134,7 +136,7 @@ class Simulation(Outcome):
         # If no run passed, the first undecided one gives the reason. Otherwise the account does.
         if self._undecided_doubt and not self.runs:
             return self._undecided_doubt
-        return self.account.doubts[0] if self.account.doubts and not self.account.allow_vacuous else None
+        return next(iter(self.account.open_doubts), None)
 
     def _list_undecided_parts(self) -> Iterator[Notice]:
         for seed, reason in self.undecided.items():
@@ -151,7 +153,7 @@ class Simulation(Outcome):
             Facts(list(self._list_doubts())),
             *self._explain_example(verbose=verbose),
             *self._tabulate_steps(verbose=verbose),
-            Facts([*self._list_facts(verbose=verbose), *self._list_warnings()]),
+            Facts([*self._list_facts(verbose=verbose), *self._list_notes()]),
             Facts(list(self._list_next_steps())),
             *([] if verbose else [Figure(self._draw_details)]),
             Figure(self._draw_example),
@@ -222,9 +224,8 @@ class Simulation(Outcome):
         if verbose or not self.failure:
             yield Fact("time", time, "note")
 
-    def _list_warnings(self) -> Iterator[Fact]:
-        """The doubts come first in the report, and the warnings last."""
-        yield from (notice.to_fact() for notice in self.list_notices() if notice.kind == "warning")
+    def _list_notes(self) -> Iterator[Fact]:
+        yield from (Fact("note", text, "warning") for text in self._notes)
         if self.difference:
             yield from self.difference.list_facts()
 
@@ -238,8 +239,8 @@ class Simulation(Outcome):
 
     @property
     def _shows_errors(self) -> bool:
-        """Faults make calls fail, so a pass shows their errors only if it has a warning, or had no fault."""
-        return not self or bool(self.account.warnings) or not self._setup.settings.faults
+        """Faults make calls fail, so a pass shows their errors only if it has a doubt, or had no fault."""
+        return not self or bool(self.account.doubts) or not self._setup.settings.faults
 
     def _list_errors(self) -> Iterator[Fact]:
         """Yield the clients' last errors. Those of the run that the report shows take precedence."""
@@ -350,7 +351,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         )
         # What other runs left untested does not weaken a violation. Only a doubt about this run does.
         doubts = (example.failure_doubt,) if example.failure_doubt else ()
-        account = replace(account, untested=doubts, allow_vacuous=False)
+        account = replace(account, untested=doubts, accepted=(), declared=(), allow_vacuous=False)
         account += Account(assumptions=run.account.assumptions)  # the tally has not seen a shrunk run
     elif tally.has_failure:  # a worker found the example to fail, and the second check here did not
         raise DscheckError("two checks of the same history disagree: a specification must be deterministic")

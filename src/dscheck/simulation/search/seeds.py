@@ -96,7 +96,8 @@ def run_locally(runner: Runner, budget: Budget, workers: int, seeds: Seeds) -> S
 
 
 def _report_crash(draft: Draft, status: int | None) -> Summary:
-    doubt = Doubt(f"its worker ended with status {status}", "if memory ran out, use fewer workers")
+    remedy = "if memory ran out, use fewer workers"
+    doubt = Doubt(f"its worker ended with status {status}", remedy, name="lost-worker")
     return Summary(seed=draft.plan.seed, status="undecided", doubt=doubt)
 
 

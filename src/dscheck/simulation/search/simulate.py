@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
@@ -16,11 +16,12 @@ from math import inf
 from pathlib import Path
 from typing import Final
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
+from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError, from_arguments
@@ -52,7 +53,7 @@ from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
 
 _FEW_RUNS: Final = 10
-"""If the time limit allows fewer runs than this, the result has a warning."""
+"""If the time limit allows fewer runs than this, the report says so."""
 
 
 @explain_maelstrom_keywords
@@ -62,7 +63,8 @@ def simulate(
     command: Sequence[str | os.PathLike[str]],
     *,
     nodes: int = SimulationRequest.nodes,
-    env: Mapping[str, str] | None = None,
+    env: Variables | None = None,
+    writable: Paths = (),
     real_time: bool = False,
     faults: Sequence[str] = (),
     latency: float | None = None,
@@ -75,6 +77,7 @@ def simulate(
     runs: int | None = None,
     seed: int = 0,
     consistency: Sequence[str] = (),
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     time: float | None = None,
@@ -100,7 +103,8 @@ def simulate(
     Args:
         workload: one of Maelstrom's names, `file.py:Class`, or a class.
         command: the program and its arguments. Each node runs it in an empty folder.
-        env: further environment variables of the nodes.
+        env: variables for the programs: a dict, or a list of `NAME` and `NAME=VALUE`.
+        writable: your files and folders that the programs may change.
         faults: the faults from which each run draws its mix.
         latency: the mean latency between nodes, in milliseconds. By default each run draws its own.
         seconds: the simulated time of a run, before its recovery phase. By default each run draws it.
@@ -108,6 +112,7 @@ def simulate(
         concurrency: the number of clients, such as 6, or "2n" for two on each node.
         runs: the number of runs. Default: as many as fit into `time`, or else 100; fewer in real time.
         seed: the number of the first run. A run's number decides all that it draws.
+        accept: the names of the doubts despite which the result holds.
         time: the limit on real time, including shrinking.
         shrink: the most runs for shrinking a failure.
         into: a new folder for the failure, or else for the first undecided run, or else for the first run.
@@ -126,8 +131,9 @@ def simulate(
     request = from_arguments(
         SimulationRequest, locals(), shrink=SimulationRequest.shrink if shrink is True else shrink
     )
-    setup = _build_setup(request, workload, command, dict(env or {}))
-    return search(request, setup, into, progress, raise_on_interrupt=raise_on_interrupt)
+    with grant(env, writable) as access:
+        setup = _build_setup(request, workload, command, access.variables)
+        return search(request, setup, into, progress, raise_on_interrupt=raise_on_interrupt)
 
 
 def search(
@@ -140,6 +146,8 @@ def search(
     raise_on_interrupt: bool,
 ) -> Simulation:
     """Run the seeds, shrink the first failure, and save it. The arguments are as for `simulate_system`."""
+    acceptance = Account(accepted=tuple(request.accept), allow_vacuous=request.allow_vacuous)
+    setup = replace(setup, acceptance=acceptance)
     if into is not None:
         check_new_folder(Path(into))
         if checkpoint is not None and Path(checkpoint).resolve().is_relative_to(Path(into).resolve()):
@@ -205,7 +213,7 @@ class _Search:
         self._aiming: Aiming | None = None
         self._request, self._runner, self._progress = request, runner, progress
         self._budget = Budget(Limits())
-        self._tally = Tally(allow_vacuous=request.allow_vacuous)
+        self._tally = Tally(runner.setup.build_acceptance())
         self._shrinker: Shrinker | None = None
         self._stop = self._shrink_error = ""
 
@@ -342,7 +350,7 @@ class _Search:
             example = self._check_again(tally.example)
         result = replace(build_result(self._runner, tally, example, self._budget.elapsed()), stop=self._stop)
         if result.failure is None:
-            remarks = Account(warnings=tuple(self._warn_of_few_runs()), strict=self._request.strict)
+            remarks = Account(left_out=tuple(self._note_few_runs()), strict=self._request.strict)
             return replace(
                 result, account=result.account + remarks, _continuation=self._describe_continuation()
             )
@@ -359,7 +367,7 @@ class _Search:
             result,
             failure=failure,
             difference=result.difference or shrinker.difference,
-            account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
+            _notes=tuple(self._list_notes(shrinker)),
         )
 
     def _describe_continuation(self) -> Continuation:
@@ -375,16 +383,17 @@ class _Search:
             may_have_checkpoint=self._runner.setup.has_checkpoints,
         )
 
-    def _warn_of_few_runs(self) -> Iterator[str]:
+    def _note_few_runs(self) -> Iterator[Omission]:
         request, total = self._request, self._tally.total
         if request.time and request.runs is None and not self._stop and total < _FEW_RUNS:
             hint = " (a node that polls instead of waiting makes runs slow)"
-            yield (
+            reason = (
                 f"the time limit allowed only {plural(total, 'run')}, which is a small sample: "
                 f"raise {format_option('time')}{hint if self._runner.host.is_virtual else ''}"
             )
+            yield Omission("further runs", _FEW_RUNS - total, reason, name="few-runs")
 
-    def _list_warnings(self, shrinker: Shrinker) -> Iterator[str]:
+    def _list_notes(self, shrinker: Shrinker) -> Iterator[str]:
         if shrinker.has_differed:
             yield "two runs of the same plan differed: the failure happened, but a replay may not show it"
         if self._request.shrink and not shrinker.is_finished:

@@ -5,14 +5,17 @@ Take 100 runs with `--fault kill`, of which none failed. The verdict is still un
     * one run was undecided, since a system that does not recover may have a bug;
     * no run passed, as when all were vacuous;
     * some function, such as `cas`, never succeeded in a run that passed;
-    * `kill` never struck in a run that passed.
+    * `kill` never struck in a run that passed;
+    * an assertion was reached in no run that passed.
+
+A run whose doubts the user accepts has passed, and the account lists them.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final, Literal
 
@@ -20,9 +23,15 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
-from dscheck.harness.account import NO_FINAL_READ, explain_failed_step, warn_of_few_writes
+from dscheck.harness.account import (
+    NO_FINAL_READ,
+    doubt_fault,
+    doubt_function,
+    explain_failed_step,
+    find_few_writes,
+)
 from dscheck.harness.plan import SECOND, get_fault_kind
-from dscheck.recording.systems.direct_access import describe_access
+from dscheck.recording.systems.direct_access import doubt_access
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats, Host
 from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.points.coverage import Coverage
@@ -53,7 +62,7 @@ class Summary:
     coverage: Coverage = field(default_factory=Coverage)
     caveats: Caveats = field(default_factory=Caveats)
     remarks: Account = field(default_factory=Account)
-    """The assumptions and warnings of its check."""
+    """The assumptions and omissions of its check, and the doubts that no other run can remove."""
     given_up_levels: tuple[str, ...] = ()
     simulated_time: int = 0
     repeats: bool | None = None
@@ -73,7 +82,6 @@ class Summary:
     @classmethod
     def of(cls, trial: Trial, workload: WorkloadFactory) -> Summary:
         verification = trial.check.verification
-        account = trial.run.account if verification is None else verification.account
         return cls(
             seed=trial.run.plan.seed,
             status=trial.status,
@@ -81,7 +89,7 @@ class Summary:
             statistics=Statistics.measure(trial, workload),
             coverage=Coverage.of(trial.run),
             caveats=trial.run.caveats,
-            remarks=Account(assumptions=account.assumptions, warnings=account.warnings),
+            remarks=trial.build_remarks(),
             given_up_levels=() if verification is None else verification.given_up_levels,
             simulated_time=trial.run.simulated_time,
             run=trial.run,
@@ -92,12 +100,12 @@ class Summary:
 class Tally:
     """Takes summaries in the order of their seeds, up to the first failure.
 
-    With `allow_vacuous`, a vacuous run counts as passed. The dicts below are by seed. The search fills
-    `unfinished` itself, and those runs are not in `total`.
+    `acceptance` has the doubts that the user accepts, with which even a vacuous run counts as passed. The
+    dicts below are by seed. The search fills `unfinished` itself, and those runs are not in `total`.
     """
 
-    def __init__(self, *, allow_vacuous: bool = False) -> None:
-        self._allow_vacuous = allow_vacuous
+    def __init__(self, acceptance: Account | None = None) -> None:
+        self._acceptance = acceptance or Account()
         # `repeated` counts the seeds that were run twice, to test that runs are deterministic.
         self.total = self.passed = self.repeated = self.simulated_time = 0
         self.vacuous: dict[int, Doubt] = {}
@@ -129,8 +137,9 @@ class Tally:
         """
         self._uncounted = Statistics()
         self._assumptions: dict[str, None] = {}
-        self._warnings: dict[int, tuple[str, ...]] = {}
-        """The warnings from the checks of the runs that passed."""
+        self._doubts: dict[str, Doubt] = {}
+        self._omissions: dict[str, Omission] = {}
+        """By name, the first of the doubts and omissions of single runs."""
 
     def add(self, summary: Summary) -> None:
         status = summary.status
@@ -147,15 +156,19 @@ class Tally:
         if summary.doubt:
             doubts = {"vacuous": self.vacuous, "too large": self.too_large}.get(status, self.undecided)
             doubts[summary.seed] = summary.doubt
-        has_passed = status == "passed" or (status == "vacuous" and self._allow_vacuous)
+        is_accepted = summary.doubt is not None and self._acceptance.accepts(summary.doubt.name)
+        has_passed = status == "passed" or (status == "vacuous" and is_accepted)
+        if has_passed or status == "undecided":
+            for doubt in summary.remarks.untested:
+                self._doubts.setdefault(doubt.name, doubt_run(summary.seed, doubt))
         (self._counted if has_passed or status == "failed" else self._uncounted).update(summary.statistics)
         self._assumptions.update(dict.fromkeys(summary.remarks.assumptions))
         if has_passed:
             self.passed += 1
             self.coverage.update(summary.coverage)
             self.given_up_levels.update(summary.given_up_levels)
-            if summary.remarks.warnings:
-                self._warnings[summary.seed] = summary.remarks.warnings
+            for one in summary.remarks.left_out:
+                self._omissions.setdefault(one.name, replace(one, what=f"in run {summary.seed}, {one.what}"))
 
     @property
     def statistics(self) -> Statistics:
@@ -171,22 +184,21 @@ class Tally:
         runs = Exercise("run", self.total, {name: count for name, count in parts.items() if count})
         identical = {"identical": self.repeated - len(self.differing)}
         repetitions = [Exercise("repetition", self.repeated, identical)] if self.repeated else []
-        return Account(
+        return self._acceptance + Account(
             exercised=(runs, *repetitions, *self.statistics.list_exercises()) if self.total else (),
-            left_out=tuple(self._list_omissions()),
-            assumptions=(*_list_assumptions(runner, self.caveats), *self._assumptions),
-            untested=tuple(self._list_doubts(runner)),
-            warnings=(
-                *self._list_warnings(runner),
-                *_describe_caveats(self.caveats, runner),
+            left_out=(*self._list_uncounted_runs(), *self._list_omissions(runner)),
+            assumptions=(
+                *_list_assumptions(runner, self.caveats),
+                *self._describe_irregularities(),
+                *self._assumptions,
             ),
-            allow_vacuous=self._allow_vacuous,
+            untested=tuple(self._list_doubts(runner)),
         )
 
-    def _list_omissions(self) -> Iterator[Omission]:
-        """Yield the groups of runs that do not count, and do not affect the verdict.
+    def _list_uncounted_runs(self) -> Iterator[Omission]:
+        """Yield the groups of runs that do not count.
 
-        They are `ignored`, so that not even `--strict` makes them undecided. Vacuous runs are listed only if
+        They are `ignored`, so that not even `--strict` makes them a doubt. Vacuous runs are listed only if
         some run passed. Otherwise `_list_doubts` reports them.
         """
         if self.unfinished and not self.has_failure:
@@ -201,43 +213,73 @@ class Tally:
             count = len(self.too_large)
             what = f"{plural(count, 'run')} with more calls than usual"
             yield Omission(what, count, f"run {seed}: {doubt.reason}", ignored=True)
-        if self.vacuous and self.passed and not self._allow_vacuous:
-            seed, doubt = next(iter(self.vacuous.items()))
-            count = len(self.vacuous)
-            what = f"{plural(count, 'run')} that tested too little"
-            yield Omission(what, count, f"run {seed}: {doubt.reason}", ignored=True)
+        vacuous = {seed: one for seed, one in self.vacuous.items() if not self._acceptance.accepts(one.name)}
+        if vacuous and self.passed:
+            seed, doubt = next(iter(vacuous.items()))
+            what = f"{plural(len(vacuous), 'run')} that tested too little"
+            yield Omission(what, len(vacuous), f"run {seed}: {doubt.reason}", ignored=True)
+        if self.undecided:
+            seed, doubt = next(iter(self.undecided.items()))
+            # Without a failure, the reason is the verdict's, and the report begins with it.
+            reason = f"undecided: in run {seed}, {doubt}" if self.has_failure else "undecided"
+            yield Omission(_name_runs(list(self.undecided)), len(self.undecided), reason, ignored=True)
+
+    def _list_omissions(self, runner: Runner) -> Iterator[Omission]:
+        """Yield what the runs could not try. A program that has passed has done without it."""
+        if not self.has_failure:
+            yield from self._omissions.values()
+        if count := len(self.caveats.denials):
+            yield Omission("some system calls", count, describe_denials(self.caveats), name="denied-calls")
+        if count := len(self.caveats.outside_files):
+            reason = describe_outside_files(self.caveats, runner.host)
+            yield Omission("some writes", count, reason, name="outside-writes")
 
     def _list_doubts(self, runner: Runner) -> Iterator[Doubt]:
         """Yield the reasons why the runs cannot show that the program is correct.
 
-        A failure decides the verdict, and so needs none. Nor do runs that were all undecided: the caller then
+        A failure decides the verdict, and so needs none. Nor do runs that were all cut short: the caller then
         reports the reason of the first one.
         """
-        if self.has_failure or self.total == len(self.undecided):
+        if self.has_failure:
             return
-        # No run was a real test that passed. The doubts about single functions and faults would only repeat
-        # that.
+        # Even one run that does not recover may show a bug.
+        doubts = dict(self._doubts)
+        if self.total > len(self.undecided):
+            for seed, doubt in self.undecided.items():
+                doubts.setdefault(doubt.name, doubt_run(seed, doubt))
+        yield from doubts.values()
+        if self.total == len(self.undecided):
+            return
+        # No run was a real test that passed.
         if self.total == len(self.vacuous) + len(self.too_large) + len(self.undecided):
             yield next(iter((self.vacuous or self.too_large).values()))
-            return
-        if self.undecided:  # even one run that does not recover may show a bug
-            yield doubt_run(*next(iter(self.undecided.items())))
+        if self.passed:  # otherwise these doubts would only repeat that
+            yield from self._find_untested(runner)
+
+    def _find_untested(self, runner: Runner) -> Iterator[Doubt]:
+        """Yield what the runs that passed have left untested, taken together."""
         # Every function that any run called must have succeeded in a run that counts.
         for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
             if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
-                yield Doubt(f"no {name} succeeded in a run that passed", "see the nodes' logs")
-        for name in runner.setup.settings.faults:
-            if not self._counted.struck[name]:
-                yield self._explain_untested_fault(name)
+                yield doubt_function(name, f"no {name} succeeded in a run that passed", "see the nodes' logs")
+        faults, workload = runner.setup.settings.faults, runner.setup.workload
+        yield from (self._explain_untested_fault(name) for name in faults if not self._counted.struck[name])
+        yield from self._counted.assertions.find_unreached()
+        yield from find_few_writes(self._counted.outcomes)
+        # A built-in workload without a final read stores nothing.
+        if faults and not workload.has_final_read and workload.source not in WORKLOADS:
+            yield NO_FINAL_READ
+        yield from _doubt_caveats(self.caveats, faults)
 
     def _explain_untested_fault(self, name: str) -> Doubt:
         if self._uncounted.struck[name]:
-            return Doubt(f"no run passed in which the fault {name} took effect", "see the nodes' logs")
+            reason = f"no run passed in which the fault {name} took effect"
+            return doubt_fault(name, reason, "see the nodes' logs")
         if error := self._counted.errors.get(name):
             return explain_failed_step(name, error)
         remedy = f"raise {format_option('runs')}"
         if not self._counted.injected[name]:
-            return Doubt(f"the fault {name} was never injected", remedy)
+            return doubt_fault(name, f"the fault {name} was never injected", remedy)
         if get_fault_kind(name) in NETWORK_FAULTS:
             remedy += (
                 ", or leave it out if the nodes send each other nothing "
@@ -248,35 +290,20 @@ class Tally:
                 "it is brief, and needs a write or a sync of a file meanwhile: let the nodes sync each "
                 f"write, {remedy}, or leave it out if they store nothing"
             )
-        return Doubt(f"the fault {name} never took effect", remedy)
+        return doubt_fault(name, f"the fault {name} never took effect", remedy)
 
-    def _list_warnings(self, runner: Runner) -> Iterator[str]:
-        if runner.real_time_reason and not runner.setup.real_time:
-            yield f"the runs were in real time, and do not repeat: {runner.real_time_reason}"
+    def _describe_irregularities(self) -> Iterator[str]:
+        """Yield the reasons why a replay may differ. They make no run a weaker test."""
         if self.differing:
             yield f"of {plural(self.repeated, 'seed')} run twice, {_name_runs(self.differing)} did not repeat"
-        if self.undecided:
-            seed, doubt = next(iter(self.undecided.items()))
-            # Without a failure, the reason is the verdict's, and the report begins with it.
-            reason = f"; in run {seed}, {doubt}" if self.has_failure else ""
-            yield f"not counted: {_name_runs(list(self.undecided))}{reason}"
-        if self.has_failure:
-            return
-        yield from self.statistics.assertions.list_warnings()
-        yield from warn_of_few_writes(self._counted.outcomes)
-        workload = runner.setup.workload
-        # The warning advises adding a final read, which only a user's own workload can do.
-        if runner.setup.settings.faults and not workload.has_final_read and workload.source not in WORKLOADS:
-            yield NO_FINAL_READ
-        if self._warnings:
-            seed, warnings = next(iter(self._warnings.items()))
-            yield from (f"in run {seed}, {warning}" for warning in warnings)
-        if len(self._warnings) > 1:
-            yield f"there are also warnings in {_name_runs(list(self._warnings)[1:])}"
+        if self.caveats.system_calls:
+            yield f"these system calls are not simulated: {', '.join(sorted(self.caveats.system_calls))}"
+        if self.caveats.was_preempted:
+            yield "a thread made no system call for so long that it was preempted, so its run may not repeat"
 
 
 def doubt_run(seed: int, doubt: Doubt) -> Doubt:
-    return Doubt(f"in run {seed}, {doubt.reason}", doubt.remedy)
+    return Doubt(f"in run {seed}, {doubt.reason}", doubt.remedy, name=doubt.name)
 
 
 def _name_runs(seeds: list[int]) -> str:
@@ -298,7 +325,7 @@ def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
     yield from list_limits_of_pass(runner)
     yield from _describe_routes(caveats.withheld)
     if not runner.host.is_isolated:
-        yield "the nodes share no files or sockets (they were not isolated)"
+        yield "the nodes share no sockets or shared memory (they were not isolated)"
     yield from _describe_variation(runner.host)
 
 
@@ -326,20 +353,15 @@ def _list_name_servers() -> list[str]:
         return []
 
 
-def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:
-    if caveats.system_calls:
-        yield f"these system calls are not simulated: {', '.join(sorted(caveats.system_calls))}"
-    if caveats.syncs:
+def _doubt_caveats(caveats: Caveats, faults: Iterable[str]) -> Iterator[Doubt]:
+    """Yield the reasons why the faults did less damage than real ones might."""
+    if caveats.syncs and "power" in map(get_fault_kind, faults):
         ways = ", ".join(sorted(caveats.syncs))
-        yield f"these ways of syncing are not modelled, so power loses no data after them: {ways}"
-    if caveats.denials:
-        yield describe_denials(caveats)
+        reason = f"these ways of syncing are not modelled, so power loses no data after them: {ways}"
+        yield Doubt(reason, "configure the program to use fsync or fdatasync", name="unmodelled-sync")
     for reason in sorted(set(caveats.spared_files.values())):
         files = sorted(name for name, own_reason in caveats.spared_files.items() if own_reason == reason)
-        yield f"a real disk might have lost more of {join_first(files, _NAMED_FILES)}: {reason}"
+        text = f"a real disk might have lost more of {join_first(files, _NAMED_FILES)}: {reason}"
+        yield Doubt(text, name="spared-files")
     if caveats.direct_accesses:
-        yield describe_access(min(caveats.direct_accesses), is_simulated=True)
-    if caveats.outside_files:
-        yield describe_outside_files(caveats, runner.host)
-    if caveats.was_preempted:
-        yield "a thread made no system call for so long that it was preempted, so its run may not repeat"
+        yield doubt_access(min(caveats.direct_accesses), is_simulated=True)

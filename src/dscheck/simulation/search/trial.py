@@ -15,8 +15,9 @@ from dataclasses import dataclass, field, replace
 from time import monotonic
 from typing import Any, ClassVar, Final, Literal
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import get_access, grant
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.report.tree import Fact
@@ -26,8 +27,9 @@ from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.harness.plan import SECOND, Plan
 from dscheck.harness.relocation import Place, Relocation
+from dscheck.recording.accounting import list_declared_doubts
 from dscheck.recording.assertions.shared_state import find_carried_data
-from dscheck.simulation.checking import RunCheck, check_run
+from dscheck.simulation.checking import INCONCLUSIVE, RunCheck, check_run
 from dscheck.simulation.final_reads import add_settling, find_settling_variant
 from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.machine import Host
@@ -46,15 +48,16 @@ CHECK_SECONDS: Final = 60.0
 """The limit on the work of checking one history, in nominal seconds."""
 
 Status = Literal["passed", "failed", "vacuous", "undecided"]
-"""A vacuous run ended, but tested too little. An undecided one reached a limit, or its nodes did not recover
-after the faults.
+"""A vacuous run ended, but tested too little. An undecided one reached a limit, or has another doubt that the
+user has not accepted, as when its nodes did not recover after the faults.
 """
 
 
 @contextmanager
 def open_runner(setup: Setup) -> Iterator[Runner]:
-    """Yield a runner in virtual time, or in real time if that is requested or the supervisor cannot run."""
-    host, reason = setup.create_host()
+    """Yield a runner in virtual time, or in real time if that is requested."""
+    with grant({**setup.variables, **get_access().variables}):  # a replay has the saved variables
+        host, reason = setup.create_host()
     host.aliases, host.tables = setup.aliases, {**host.tables, **setup.tables}
     with closing(host):
         yield Runner(setup, host, reason)
@@ -98,6 +101,9 @@ class Runner:
         return trial
 
     def check(self, run: Run, seconds: float | None) -> Trial:
+        if (acceptance := self.setup.build_acceptance()) != Account():  # its saved history keeps that
+            account = run.account + acceptance
+            run = replace(run, account=account).with_hints({"account": account.to_json()})
         check = self.setup.check(run, seconds)
         has_failed = check.verdict is Verdict.VIOLATED
         return Trial(run, check, find_failure_doubt(run, check, self.host) if has_failed else None)
@@ -141,36 +147,46 @@ class Trial:
     def status(self) -> Status:
         if self.has_failed:
             return "failed"
-        if self.run.limit or self.run.recovery_doubts:
-            return "undecided"
-        if self.check.verdict is Verdict.HOLDS:
+        if self.doubt is None:
             return "passed"
-        return "vacuous" if self.check.is_vacuous or self.run.account.doubts else "undecided"
+        return "vacuous" if self.doubt.is_vacuity else "undecided"
+
+    @property
+    def account(self) -> Account:
+        return self.run.account if self.check.verification is None else self.check.verification.account
+
+    @property
+    def is_cut_short(self) -> bool:
+        """Whether a limit has ended the run or its check, so that accepting its doubts would not help."""
+        return bool(self.run.limit or (self.doubt and self.doubt.name == INCONCLUSIVE))
 
     @property
     def is_too_large(self) -> bool:
-        """Whether it is undecided only because of a limit on its messages, its output or its check.
-
-        An undecided run that reached no limit itself was left undecided by its check.
-        """
-        if self.status != "undecided" or self.run.recovery_doubts:
-            return False
-        if any(doubt.reason == self.check.reason for doubt in self.run.assertions.doubts):
+        """Whether it is undecided only because of a limit on its messages, its output or its check."""
+        if self.status != "undecided" or not self.is_cut_short:
             return False
         return self.run.limit is None or self.run.limit.kind in ("messages", "output")
 
     @property
     def doubt(self) -> Doubt | None:
-        """Why the run is undecided or vacuous."""
-        if self.status in ("passed", "failed"):
+        """Why the run is undecided or vacuous. It is vacuous even if the user accepts that."""
+        if self.has_failed:
             return None
-        if self.run.limit:
-            return self.run.limit.doubt
-        doubts = self.run.recovery_doubts or self.run.account.doubts
-        return (
-            doubts[0]
-            if doubts
-            else Doubt(self.check.reason, self.check.remedy, is_vacuity=self.check.is_vacuous)
+        return self.check.doubt or next((one for one in self._list_doubts() if one.is_vacuity), None)
+
+    def _list_doubts(self) -> tuple[Doubt, ...]:
+        """The history's header does not store which of the run's own doubts are of vacuity."""
+        return tuple(dict.fromkeys((*self.run.account.doubts, *self.account.doubts)))
+
+    def build_remarks(self) -> Account:
+        """Return the part of its account that concerns the whole search."""
+        doubts = () if self.is_cut_short else self._list_doubts()
+        return Account(
+            assumptions=self.account.assumptions,
+            left_out=tuple(
+                one for one in self.account.left_out if not (one.ignored or one.may_hide_violation)
+            ),
+            untested=tuple(doubt for doubt in doubts if not doubt.is_vacuity),
         )
 
 
@@ -192,6 +208,8 @@ class Setup:
     """For each of these folders, the path at which the nodes see it."""
     tables: Mapping[str, str] = field(default_factory=dict)
     """In a replay, the saved run's /etc/passwd and the like, if the nodes get those instead of the host's."""
+    acceptance: Account = field(default_factory=Account)
+    """It has only the doubts that the search's options accept."""
 
     default_runs: ClassVar = DEFAULT_RUNS
     has_checkpoints: ClassVar = False
@@ -210,6 +228,13 @@ class Setup:
         """The start of the name of a run's folder."""
         return self.workload.name
 
+    def build_acceptance(self) -> Account:
+        """Return an account with the doubts that the options or the user's classes accept."""
+        return self.acceptance + Account(declared=self.list_declared_doubts())
+
+    def list_declared_doubts(self) -> tuple[str, ...]:
+        return list_declared_doubts(self.workload.workload_class)
+
     def list_restartable_roles(self) -> Collection[str]:
         """Return the roles whose first start a fault may interrupt."""
         return ()
@@ -224,13 +249,16 @@ class Setup:
         return []
 
     def create_host(self) -> tuple[Host, str]:
-        """Return a host, and the reason if it runs in real time: by request, or for lack of a supervisor."""
+        """Return a host, and the reason if it runs in real time. Raises DscheckError if there is none."""
         if self.real_time:
             return RealTimeHost(self.program), "as requested"
         try:
             return SupervisedHost(self.program), ""
         except UnsupportedError as error:
-            return RealTimeHost(self.program), f"the supervisor cannot run: {error}"
+            raise DscheckError(
+                f"cannot simulate time: {error}; to run the nodes in real time, where runs do not repeat and "
+                f"the nodes can reach your network, use {format_option('real_time', 'True')}"
+            ) from error
 
     def execute(self, host: Host, plan: Plan, deadline: float) -> Run:
         workload = add_settling(self.workload) if DURABLE in self.consistency else self.workload

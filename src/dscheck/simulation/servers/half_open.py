@@ -125,6 +125,7 @@ def _build_doubt(route: Route, waited: int) -> Doubt:
         f"had not given up its half-open connection to {route.peer}",
         f"raise {format_option('recovery_timeout')} above its timeout for a silent peer; if it has none, it "
         "needs one, or keep-alive",
+        name="half-open-connection",
     )
 
 

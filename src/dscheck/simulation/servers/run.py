@@ -8,13 +8,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
@@ -267,6 +267,9 @@ class _ServerExecution(Execution):
     def _count_assertions(self) -> AssertionCounts:
         return self._load.assertions.count() + self._programs.counts
 
+    def _find_timeouts(self) -> Iterable[Doubt]:
+        return self._load.find_timeouts()
+
     def _list_errors(self) -> Mapping[str, str]:
         return self._load.list_errors()
 
@@ -278,4 +281,4 @@ class _ServerExecution(Execution):
             self._programs.raise_failure()
             raise
         self._programs.raise_failure()  # a node may be ahead of the run's clock
-        self._recovery_account += self._programs.account + self._load.assertions.build_account()
+        self._assertion_account = self._programs.account + self._load.assertions.build_account()

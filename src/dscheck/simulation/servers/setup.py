@@ -5,7 +5,6 @@ A saved plan.json has two further fields for it, `system` and `load`.
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -20,6 +19,7 @@ from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
 from dscheck.harness.relocation import Place, keep_class_name
+from dscheck.recording.accounting import list_declared_doubts
 from dscheck.recording.assertions.results import MISSING_MODEL, AssertionCounts
 from dscheck.recording.assertions.workload import has_final_phase
 from dscheck.recording.lookup import format_source, locate_source, parse_file_path
@@ -144,13 +144,14 @@ class ServerSetup(Setup):
         for name in ("keys", "longest"):
             require_range(f"load.{name}", stored["load"][name], 1, 10**6)
         workload = SystemWorkloadFactory(stored["workload"], options=stored["load"])
-        return cls.create(
+        setup = cls.create(
             SimulatedSystem.from_json(stored["system"]),
             workload,
             settings,
             stored["consistency"],
             stored.get("model"),
         )
+        return replace(setup, variables=stored["variables"])
 
     def list_further_fields(self, run: Run) -> dict[str, Any]:
         system = {**self.system.to_json(), "client_program": SETUP_CLIENT in run.logs}
@@ -159,6 +160,8 @@ class ServerSetup(Setup):
 
     def describe_options(self) -> dict[str, Any]:
         own = {**self.system.to_json(), **self.workload.options, "model": self.model}
+        if self.variables:
+            own["env"] = sorted(self.variables)
         return super().describe_options() | own
 
     def list_variants(self) -> list[Setup]:
@@ -230,6 +233,9 @@ class ServerSetup(Setup):
         """The levels to check instead of the system's: the user's, else the workload's own, else none."""
         return self.consistency or self.workload.workload_class.verify_level
 
+    def list_declared_doubts(self) -> tuple[str, ...]:
+        return list_declared_doubts(self.system.system_class, self.workload.workload_class)
+
     def list_restartable_roles(self) -> Collection[str]:
         """Only a `LibrarySystem` is known to start its nodes by polling them."""
         system = self.system.system_class
@@ -278,7 +284,7 @@ class ServerSetup(Setup):
         return _require_model(run) if self.model else run
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
-        """Check a run as `record --verify` does, within `seconds`.
+        """Check a run as `record` does, within `seconds`.
 
         If it was cut off at a limit, or its nodes did not recover from the faults, its final reads may be
         missing or stale. A violation of a level that depends on them is then undecided.
@@ -299,10 +305,7 @@ class ServerSetup(Setup):
 
 def _require_model(run: Run) -> Run:
     """Note in the history that its assertions are not all that a later check needs."""
-    line, _, operations = run.history.partition(b"\n")
-    header = json.loads(line)
-    header["hints"] |= (run.assertions + AssertionCounts(doubts=(MISSING_MODEL,))).to_hints()
-    return replace(run, history=json.dumps(header).encode() + b"\n" + operations)
+    return run.with_hints((run.assertions + AssertionCounts(doubts=(MISSING_MODEL,))).to_hints())
 
 
 def locate_program(program: str) -> str:

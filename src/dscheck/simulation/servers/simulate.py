@@ -7,12 +7,13 @@ shrinking and the result are then those of `dscheck simulate`.
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
+from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.platforms import require_posix
@@ -48,6 +49,8 @@ def simulate_system(
     level: str = "",
     program: str | os.PathLike[str] | None = None,
     server_settings: Mapping[str, str] | None = None,
+    env: Variables | None = None,
+    writable: Paths = (),
     faults: Sequence[str] = (),
     fault_duration: float | None = None,
     seconds: float | None = None,
@@ -60,6 +63,7 @@ def simulate_system(
     seed: int = 0,
     consistency: str | Sequence[str] | None = None,
     model: str | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     time: float | None = None,
@@ -83,6 +87,8 @@ def simulate_system(
         level: the guarantee to request from the system, such as an isolation level or a read mode.
         program: the server's executable, or its folder.
         server_settings: settings of the servers, by their own names.
+        env: variables for the programs: a dict, or a list of `NAME` and `NAME=VALUE`.
+        writable: your files and folders that the programs may change.
         faults: those of `simulate`, `failover`, and the system's own steps. `kill:api` aims at a role.
         fault_duration: the simulated seconds that each fault lasts. By default it is drawn: up to 90 for an
             application, and a few for other systems.
@@ -94,8 +100,9 @@ def simulate_system(
             application has many points in its first start.
         consistency: the level or levels to check, instead of the one that the system promises.
         model: the data type against which the calls are checked: a name, or `file.py:Class`.
-        allow_vacuous: report "holds" even if nothing was tested.
-        strict: report undecided instead of "holds" after any warning.
+        accept: the names of the doubts despite which the result holds.
+        allow_vacuous: accept all doubts, even that nothing was tested.
+        strict: report undecided instead of "holds" if anything was left out that you did not exclude.
         time: the limit on the real time of the search, whereas `seconds` is the simulated length of a run.
         shrink: the most runs for shrinking a failure; 0 turns that off.
         start_timeout: the simulated time for a server to start.
@@ -158,9 +165,15 @@ def simulate_system(
     if not isinstance(model, str | None):
         raise OptionError(f"model={model!r:.80}: a saved run must find it, so pass a name or `file.py:Class`")
     setup = ServerSetup.create(target, factory, settings, request.consistency, model and locate_source(model))
-    return search(
-        request, setup, into, progress, checkpoint=checkpoint, raise_on_interrupt=raise_on_interrupt
-    )
+    with grant(env, writable) as access:
+        return search(
+            request,
+            replace(setup, variables=access.variables),
+            into,
+            progress,
+            checkpoint=checkpoint,
+            raise_on_interrupt=raise_on_interrupt,
+        )
 
 
 def _locate[Class](origin: str | type[Class], base: type) -> str | type[Class]:

@@ -87,7 +87,9 @@ class StartFaults(Execution):
         if isinstance(cause, Failure):
             self._cause = cause
         elif self._is_preparing:  # a node may respond before all that it depends on does
-            doubt = Doubt(f"after a fault in the first start, {cause}", "see the nodes' logs")
+            doubt = Doubt(
+                f"after a fault in the first start, {cause}", "see the nodes' logs", name="failed-setup"
+            )
             self._cause = Limit("steps", doubt)
         else:
             [node] = self.nemesis.faults[-1].nodes
