@@ -8,6 +8,7 @@ import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, always, budget, eventually, explore, param, process, var
 from dscheck.services.log import CommitFailed, Log
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -283,4 +284,4 @@ class Projecting(Model):
 def test_a_bug_is_found_and_its_fix_holds(design, violated):
     assert explore(design()).finding.name == violated
     fixed = explore(design(is_fixed=True), strict=True)
-    assert (fixed.verdict, fixed.mistakes) == (Verdict.HOLDS, ())
+    assert (fixed.verdict, list_doubts(fixed)) == (Verdict.HOLDS, ())

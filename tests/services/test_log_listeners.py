@@ -25,6 +25,7 @@ from dscheck import (
 from dscheck.services import CommitFailed, Kafka, Log
 from services.scripts import list_results
 from services.test_log import explore_script, list_ends, read
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -205,7 +206,7 @@ class Batching(Model):
 def test_a_flush_in_on_revoke_prevents_duplicates_unless_the_consumer_is_expelled():
     assert explore(Batching()).finding.name == "loads_once"
     fixed = explore(Batching(is_fixed=True), strict=True)
-    assert (fixed.verdict, fixed.mistakes) == (Verdict.HOLDS, ())
+    assert (fixed.verdict, list_doubts(fixed)) == (Verdict.HOLDS, ())
     assert any("revokes all partitions" in text for text in fixed.account.assumptions)
     assert explore(Batching(is_fixed=True, timeouts=1), symmetry="on", properties=["loads_once"]).finding
 

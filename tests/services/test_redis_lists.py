@@ -17,6 +17,7 @@ from dscheck import (
 )
 from dscheck.services import Redis, WrongType
 from services.scripts import build_model, list_results
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -155,7 +156,7 @@ def test_a_reliable_queue_loses_no_job():
     assert explore(Mailing(design="pop")).finding.name == "sends"
     assert explore(Mailing(design="recover once")).finding.name == "sends"
     fixed = explore(Mailing(design="recover when idle"), strict=True)
-    assert (fixed.verdict, fixed.mistakes) == (Verdict.HOLDS, ())
+    assert (fixed.verdict, list_doubts(fixed)) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ from dscheck.common.simplifications import list_simplifications
 from faults.recording.available import is_installed
 from services.sql_manuals import CRASH, PROGRAMS
 from services.sql_servers import Server, connect, execute, start_system
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.server
 
@@ -108,7 +109,7 @@ def search(program):
     assert result.verdict is Verdict.HOLDS, result
     graph = result.to_networkx()
     outcomes = {literal_eval(graph.nodes[n]["variables"]["outcome"]) for n in graph}
-    return outcomes - {()}, "; ".join((*result.account.assumptions, *result.warnings))
+    return outcomes - {()}, "; ".join((*result.account.assumptions, *list_doubts(result)))
 
 
 @pytest.mark.parametrize(

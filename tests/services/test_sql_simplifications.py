@@ -4,6 +4,7 @@ import pytest
 
 from dscheck import Model, Node, Verdict, always, budget, explore, param, process, remote, var
 from dscheck.services import MariaDB, Postgres, SqlError
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -76,12 +77,12 @@ def call(method, *, atomic_methods=False):
 def test_several_statements_in_one_step_give_a_warning(method):
     result = call(method)
     assert result.verdict is Verdict.UNDECIDED
-    [warning] = result.warnings
+    [warning] = list_doubts(result)
     assert warning.startswith(f"Database.{method} runs several statements")
 
 
 def test_a_subquery_gives_a_warning():
-    [warning] = call("use_a_subquery").warnings
+    [warning] = list_doubts(call("use_a_subquery"))
     assert "races of a subquery" in warning
 
 

@@ -37,7 +37,7 @@ def warn_if_too_large(
 ) -> None:
     """Print commands that finish, if the parameters are the defaults and no option ends the search.
 
-    `command` is "explore" or "mutate", and `options` are its parsed options. The warning is about the default
+    `command` is "explore" or "mutate", and `options` are its parsed options. The advice is about the default
     engine, "explicit", so the choice of another engine suppresses it, as a limit does.
     """
     feasible = FEASIBLE.get(f"{model.__module__}.{model.__qualname__}")
@@ -79,12 +79,15 @@ def advise_larger_sizes(model: type[Model], params: Mapping[str, Any], reference
 def advise_walks(result: Result, model: type[Model], arguments: Mapping[str, Any]) -> Iterator[Line]:
     """If a limit has stopped an exhaustive search, suggest random walks with the same model and checks.
 
-    `arguments` are the parsed command line. `result.request` has the options of the search, in which
-    `selected` are the properties that the user chose. `result.states` is the number of states that were
-    found.
+    `arguments` are the parsed command line.
     """
     last = result if result.remainder is None else result.remainder
-    if last.stop not in ("states", "time", "memory") or result.request.walks or not last.states:
+    if (
+        last.stop not in ("states", "time", "memory")
+        or result.request.walks
+        or not last.states
+        or last.finding
+    ):
         return
     words = [shlex.quote(arguments["model"])]
     if arguments["mutant"]:
@@ -94,7 +97,7 @@ def advise_walks(result: Result, model: type[Model], arguments: Mapping[str, Any
     if model.caught:
         defaults.update(model.caught.params)
     words += (_format_flag(name, value) for name, value in result.params.items() if value != defaults[name])
-    words += (_format_flag("property", name) for name in result.request.selected or ())
+    words += (_format_flag("property", name) for name in result.request.properties or ())
     if arguments["deadlock"] is not None:
         words.append(_format_flag("deadlock", arguments["deadlock"]))
     if result.request.keep_going:

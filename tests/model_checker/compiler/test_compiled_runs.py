@@ -34,6 +34,7 @@ from dscheck.checker.search.diagnostics.profile import format_summary_rows
 from model_checker.differential.agreement import without_measurements
 from model_checker.plain_python.comparison import load_model
 from model_checker.search.test_checkpoint import search_with_checkpoint, truncate_journal
+from support.doubts import list_doubts
 
 
 class Worker(Node):
@@ -442,8 +443,8 @@ def test_a_history_is_not_converted_to_python_objects(monkeypatch):
 
 @pytest.mark.slow
 def test_the_warning_about_an_annotation_sees_the_values_of_compiled_runs():
-    assert not search(Journal(length=6)).warnings
-    (warning,) = search(Journal(length=7)).warnings
+    assert not list_doubts(search(Journal(length=6)))
+    (warning,) = list_doubts(search(Journal(length=7)))
     assert "count=6" in warning
 
 

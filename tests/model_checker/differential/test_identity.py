@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from dscheck import HiddenState, Model, Verdict, action, always, choose, each, explore, require, var
 from model_checker.differential.agreement import DIRECT_MODES
 from model_checker.oracle import search
+from support.doubts import list_doubts
 from support.sampling import scale_count
 
 
@@ -101,7 +102,7 @@ def test_a_duplicate_that_the_search_would_miss_is_refused(direct: Any) -> None:
 @pytest.mark.parametrize("checked", ["list", "ends", "constant"])
 def test_a_model_whose_objects_are_those_of_python_holds(checked: str, direct: Any) -> None:
     result = explore(build(("append if new", "select", "remove and deselect"), checked), direct=direct)
-    assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
+    assert (result.verdict, list_doubts(result)) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.sampled(15)

@@ -98,7 +98,7 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
             assert truth is Verdict.VIOLATED, seed
         if result and truth is Verdict.VIOLATED:  # the counterexample lies beyond the bound
             assert "runs stay within @bound within" in result.account.assumptions, seed
-            assert "live: only runs within the explored states were checked" in result.warnings, seed
+            assert "live: only runs within the explored states were checked" in result.notes, seed
         seen.add(result.verdict)
     assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
 

@@ -30,6 +30,7 @@ from dscheck import (
     until,
 )
 from model_checker.liveness.jobs import Job, Jobs, claiming
+from support.doubts import list_doubts
 
 OPERATORS = ("always", "eventually", "always_eventually", "eventually_always", "now")
 
@@ -229,7 +230,7 @@ class Unmarked(Jobs):
 
 
 def test_a_formula_without_its_decorator_gets_a_warning():
-    assert any("is @temporal missing?" in warning for warning in explore(Unmarked()).warnings)
+    assert any("is @temporal missing?" in warning for warning in list_doubts(explore(Unmarked())))
 
 
 def conditions(m, count):

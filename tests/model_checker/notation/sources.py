@@ -11,6 +11,7 @@ from typing import Any
 
 from dscheck import Model, Verdict, explore
 from dscheck.common.importing import import_file
+from support.doubts import list_doubts
 
 HEADER = """
 import copy
@@ -40,5 +41,5 @@ def load(source: str, first_line: str = "") -> Any:
 def count_states(model: Model) -> int:
     result = explore(model, deadlock=False, symmetry="off")
     assert result.verdict is Verdict.HOLDS, result
-    assert not result.warnings, result
+    assert not list_doubts(result), result
     return result.states

@@ -12,6 +12,7 @@ from dscheck import Model, ModelError, Node, Verdict, explore, follow
 from dscheck.checker.notation.code_index.contents import list_annotated_enums
 from model_checker.notation.sources import count_states, load
 from support.command import dscheck
+from support.doubts import list_doubts
 
 FUTURE = "from __future__ import annotations"
 with_and_without_future = pytest.mark.parametrize("first_line", [FUTURE, ""], ids=["future", "plain"])
@@ -238,7 +239,7 @@ def test_a_warning_expands_a_recursive_alias_once(inner: str) -> None:
     result = explore(load(source).Nested())
     assert result.states == 2
     expected = re.sub(r"\bT\b", "Literal['leaf']", f"tuple[T, {inner} | None] | None")
-    assert any(expected in str(warning) for warning in result.warnings)
+    assert any(expected in str(warning) for warning in list_doubts(result))
 
 
 @pytest.mark.parametrize(

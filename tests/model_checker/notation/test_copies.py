@@ -27,6 +27,7 @@ from dscheck import (
     require,
     var,
 )
+from support.doubts import list_doubts
 
 
 class Server(Node):
@@ -178,7 +179,7 @@ def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None
 def test_a_stored_copy_gives_a_warning(store: Any, name: str, passes: bool, direct: str) -> None:
     result = run(lambda _, s: store(s) or passes, direct)
     assert result.verdict is (Verdict.HOLDS if passes else Verdict.VIOLATED)
-    [warning] = [warning for warning in result.warnings if "copy" in warning]
+    [warning] = [warning for warning in list_doubts(result) if "copy" in warning]
     assert warning.startswith(f"a copy of a node is stored in {name},")
 
 
@@ -229,7 +230,7 @@ def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
         return old in s.votes and old in s.log and s.log == [old]
 
     result = run(check, "off")
-    assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
+    assert (result.verdict, list_doubts(result)) == (Verdict.HOLDS, ())
 
 
 def a_copy_is_only_a_name(_: Cluster, s: Server) -> bool:

@@ -44,6 +44,7 @@ from dscheck.checker.traces.itf import render_itf
 from dscheck.checker.traces.trace import Change
 from dscheck.testing import conforms
 from model_checker.differential.agreement import compare
+from support.doubts import list_doubts
 
 ONES = defaultdict(lambda: 1)
 
@@ -508,7 +509,8 @@ def test_warns_of_a_value_that_the_annotation_excludes():
         status: dict[int, Literal["placed", "shiped"]] = var({})
 
     assert (
-        "status[0] = 'shipped' after ship(0), but `status` is annotated" in explore(Annotated()).mistakes[0]
+        "status[0] = 'shipped' after ship(0), but `status` is annotated"
+        in list_doubts(explore(Annotated()))[0]
     )
 
 

@@ -12,6 +12,7 @@ import pytest
 
 from dscheck import ModelError, Verdict, explore
 from dscheck.checker.catalogue import load_class
+from support.doubts import list_doubts
 
 GATE = """\
 import functools
@@ -133,7 +134,7 @@ def test_a_mark_that_is_left_out_on_purpose_or_by_another_model_is_harmless(
     case: str, tmp_path: Path
 ) -> None:
     result = explore(load(tmp_path, GATE + UNAFFECTED[case]))
-    assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
+    assert (result.verdict, list_doubts(result)) == (Verdict.HOLDS, ())
 
 
 AMBIGUOUS = {
@@ -151,14 +152,14 @@ def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
     text, message = AMBIGUOUS[case]
     result = explore(load(tmp_path, GATE + text))
     assert result.verdict is Verdict.HOLDS
-    assert [message in warning for warning in result.warnings] == [True]
+    assert [message in warning for warning in list_doubts(result)] == [True]
 
 
 @pytest.mark.slow
 def test_a_function_that_another_file_offers_is_a_warning(tmp_path: Path) -> None:
     class Mine(load(tmp_path, GATE + FEW)): ...  # type: ignore[misc]
 
-    assert ["outside of Gate" in warning for warning in explore(Mine).warnings] == [True]
+    assert ["outside of Gate" in warning for warning in list_doubts(explore(Mine))] == [True]
 
 
 @pytest.mark.slow
@@ -172,12 +173,12 @@ def test_a_notebook_gets_a_warning_until_the_function_is_assigned(monkeypatch: p
 
     run_cell("<cell 1>", GATE)
     run_cell("<cell 2>", FEW)
-    assert explore(notebook.Gate).warnings == (
+    assert list_doubts(explore(notebook.Gate)) == (
         "few (<cell 2>, line 1) is marked @always, but is in no class; move it into the model",
     )
     run_cell("<cell 3>", "del few")
-    assert explore(notebook.Gate).warnings == ()
+    assert list_doubts(explore(notebook.Gate)) == ()
     run_cell("<cell 4>", FEW)
     run_cell("<cell 5>", "class Strict(Gate):\n    few = few\n")
-    assert explore(notebook.Gate).warnings == ()
+    assert list_doubts(explore(notebook.Gate)) == ()
     assert explore(notebook.Strict).verdict is Verdict.VIOLATED

@@ -7,6 +7,7 @@ import pytest
 from dscheck import Message, Model, ModelError, Node, Verdict, action, always, explore, receive, require, var
 from dscheck.checker.rules.compiler.objects import list_fields
 from support.command import dscheck
+from support.doubts import list_doubts
 
 DECORATORS = {
     "none": lambda cls: cls,
@@ -71,7 +72,7 @@ def test_a_search_sends_such_messages(decorator):
             return a.balance <= 3
 
     result = explore(Bank(), direct="on", compile="check", symmetry="off")
-    assert (result.verdict, result.states, result.warnings) == (Verdict.HOLDS, 49, ())
+    assert (result.verdict, result.states, list_doubts(result)) == (Verdict.HOLDS, 49, ())
 
 
 def test_a_required_field_after_a_default_needs_its_keyword():

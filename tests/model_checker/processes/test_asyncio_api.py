@@ -17,6 +17,7 @@ import pytest
 from dscheck import Model, ModelError, Verdict, always, at, explore, process, var
 from model_checker.processes.event_loop_oracle import OBJECTS, list_outcomes
 from model_checker.processes.test_coroutines import CASES, Base, search
+from support.doubts import list_doubts
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")]
 
@@ -349,7 +350,7 @@ class Harmless:
 def test_a_use_that_may_be_harmless_gets_a_warning(name, message):
     result = search(vars(Harmless)[name])
     assert result.verdict is Verdict.HOLDS
-    assert message in "".join(result.warnings)
+    assert message in "".join(list_doubts(result))
 
 
 class Refused:
@@ -419,7 +420,7 @@ def test_a_real_loop_does_not_swallow_a_callback():
     with closing(asyncio.new_event_loop()) as loop:
         with pytest.raises(ModelError, match=r"schedule .*: loop\.call_later is not modelled"):
             search(schedule)
-        assert "uses a real event loop" in "".join(search(examine).warnings)
+        assert "uses a real event loop" in "".join(list_doubts(search(examine)))
         assert loop.run_until_complete(asyncio.sleep(0, "unaffected")) == "unaffected"
 
 
@@ -464,7 +465,7 @@ def test_a_finalizer_with_an_effect_gets_a_warning(create, expected):
         await asyncio.sleep(0)
         self.x = int(bool(held))
 
-    assert [warning.split()[0] for warning in search(run).warnings] == expected
+    assert [warning.split()[0] for warning in list_doubts(search(run))] == expected
 
 
 class Doubtful:
@@ -496,7 +497,7 @@ class Doubtful:
 def test_what_may_differ_from_python_is_undecided_in_a_strict_search(name, text):
     result = search(vars(Doubtful)[name], strict=True)
     assert result.verdict is Verdict.UNDECIDED
-    assert [text in warning for warning in result.warnings] == [True]
+    assert [text in warning for warning in list_doubts(result)] == [True]
 
 
 def test_a_timeout_has_no_line_from_outside_its_task():

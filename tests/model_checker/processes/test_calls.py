@@ -25,6 +25,7 @@ from dscheck import (
     require,
     var,
 )
+from support.doubts import list_doubts
 
 
 class Store(Node):
@@ -620,7 +621,7 @@ def test_the_order_of_a_set_is_audited_in_a_remote_method():
             return self.registry.pick_name()
 
     for model in (Direct, Late):
-        [warning] = explore(model()).warnings
+        [warning] = list_doubts(explore(model()))
         assert f"line {Registry.pick_name.__wrapped__.__code__.co_firstlineno + 3}): the outcome" in warning
 
 

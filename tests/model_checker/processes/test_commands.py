@@ -40,6 +40,7 @@ from dscheck import (
 from dscheck.checker.catalogue import model_class
 from dscheck.testing import conforms
 from support.command import dscheck
+from support.doubts import list_doubts
 
 
 class Thread(Node):
@@ -256,7 +257,7 @@ def test_the_audits_see_the_code_of_a_process():
             self.last = random.random()
 
     line = Ordered.helper.__code__.co_firstlineno + 1
-    warning = "\n".join(explore(Ordered(), allow_vacuous=True).warnings)
+    warning = "\n".join(list_doubts(explore(Ordered(), allow_vacuous=True)))
     assert f"line {line}): the outcome depends on the order of a set" in warning
     with pytest.raises(HiddenState, match="random"):
         explore(Drawing())

@@ -31,6 +31,7 @@ from dscheck import (
     volatile,
 )
 from model_checker.processes.event_loop_oracle import list_outcomes, write_coroutines
+from support.doubts import list_doubts
 
 
 @pytest.mark.slow
@@ -327,7 +328,7 @@ def test_a_call_without_await_gets_a_warning():
             await kept
 
     line = run.__code__.co_firstlineno + 1
-    assert search(run).warnings == (
+    assert list_doubts(search(run)) == (
         f"run (test_coroutines.py, line {line}): this call of add never runs; write `await` before it",
     )
 

@@ -23,6 +23,7 @@ from dscheck import (
     var,
 )
 from dscheck.checker.search.lint import idleness, process_graph
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -154,7 +155,7 @@ IDLE = [
 
 @pytest.mark.parametrize("model", IDLE)
 def test_a_worker_without_work_is_idle(model):
-    assert explore(model()).warnings == ()
+    assert list_doubts(explore(model())) == ()
 
 
 class HasCodeAfterItsLoop(Base):
@@ -234,7 +235,7 @@ STUCK = [
 
 @pytest.mark.parametrize("model", STUCK)
 def test_a_process_that_waits_for_something_else_is_stuck(model):
-    [warning] = explore(model()).warnings
+    [warning] = list_doubts(explore(model()))
     assert warning.startswith("a run ends with a stuck process: work(")
 
 
@@ -279,7 +280,7 @@ class PollsWithinItsRound(Base):
 @pytest.mark.parametrize("model", [PollsForLeakedLock, PollsWithCalls, PollsAtItsEnd, PollsWithinItsRound])
 def test_a_poll_that_can_never_succeed_is_stuck(model):
     result = explore(model(), strict=True)
-    [warning] = result.warnings
+    [warning] = list_doubts(result)
     assert result.verdict is Verdict.UNDECIDED
     assert "polls forever" in warning
 
@@ -290,7 +291,7 @@ def test_a_poll_that_can_still_succeed_is_not_stuck():
         def expire(self):
             self.locked = False
 
-    assert explore(Releasing()).warnings == ()
+    assert list_doubts(explore(Releasing())) == ()
 
 
 def test_a_poll_is_not_stuck_beyond_a_limit_of_the_search():
@@ -310,14 +311,14 @@ def test_a_poll_is_not_stuck_beyond_a_limit_of_the_search():
         def is_early(self):
             return self.total < 3
 
-    assert explore(Counting(), depth=3).warnings == explore(Bounded()).warnings == ()
+    assert list_doubts(explore(Counting(), depth=3)) == list_doubts(explore(Bounded())) == ()
 
 
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("options", [{"symmetry": "on"}, {"direct": "on"}, {"engine": "symbolic"}], ids=str)
 def test_every_kind_of_search_uses_the_graph(options):
-    assert explore(WaitsInHelper(), **options).warnings == ()
-    assert "polls forever" in explore(PollsForLeakedLock(), **options).warnings[0]
+    assert list_doubts(explore(WaitsInHelper(), **options)) == ()
+    assert "polls forever" in list_doubts(explore(PollsForLeakedLock(), **options))[0]
 
 
 @pytest.mark.parametrize("is_bounded", [False, True])
@@ -343,13 +344,13 @@ def test_python_runs_for_distinct_values_and_not_for_each_state(monkeypatch, is_
     tests, find_read_slots = [], idleness.find_read_slots
     monkeypatch.setattr(idleness, "find_read_slots", lambda *run: tests.append(run) or find_read_slots(*run))
     result = explore(Bounded() if is_bounded else Rounds())
-    assert result.warnings == ()
+    assert list_doubts(result) == ()
     assert 0 < len(tests) < 20 < result.states
 
 
 def test_without_the_graph_a_doubtful_wait_is_reported(monkeypatch):
     monkeypatch.setattr(process_graph, "MAX_STATES", 5)
-    assert "a run ends with a stuck process" in explore(WaitsInHelper()).warnings[0]
+    assert "a run ends with a stuck process" in list_doubts(explore(WaitsInHelper()))[0]
 
 
 @pytest.mark.parametrize("level", ["info", "warning", "error"])
@@ -386,6 +387,6 @@ def test_a_budget_that_no_step_uses_gets_a_warning():
         crashes: int = budget("crash", 0)
         restarts: int = budget("restart", 1)
 
-    first, second = explore(Unused()).warnings
+    first, second = list_doubts(explore(Unused()))
     assert ("budget `losses`" in first, "budget `duplicates`" in second) == (True, True)
-    assert explore(Unused(), depth=1).warnings == ()
+    assert list_doubts(explore(Unused(), depth=1)) == ()

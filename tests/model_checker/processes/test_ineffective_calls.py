@@ -9,6 +9,7 @@ import pytest
 
 from dscheck import Verdict, explore
 from dscheck.checker import catalogue
+from support.doubts import list_doubts
 
 MODEL = """
 import asyncio, contextlib, functools, gc, time
@@ -108,7 +109,7 @@ def search(folder, kind, body, **options):
 @pytest.mark.sampled(12, ci=2)
 def test_a_slip_gets_one_warning(kind, body, advice, tmp_path):
     result = search(tmp_path, kind, body)
-    [warning] = result.mistakes
+    [warning] = list_doubts(result)
     assert advice in warning
     assert result.verdict is Verdict.UNDECIDED
 

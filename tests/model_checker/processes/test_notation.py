@@ -31,6 +31,7 @@ from dscheck import (
     sometimes,
     var,
 )
+from support.doubts import list_doubts
 
 
 class Worker(Node):
@@ -625,7 +626,7 @@ def test_a_helper_without_yield_from_gets_a_warning():
                 require(len(list(one)) == len([*self.pause()]))
 
     first = Forgetful.wrong.__code__.co_firstlineno
-    warnings = [warning for warning in search(Forgetful).warnings if "write `yield from`" in warning]
+    warnings = [warning for warning in list_doubts(search(Forgetful)) if "write `yield from`" in warning]
     lines = [int(re.search(r"line (\d+)", warning)[1]) - first for warning in warnings]
     assert sorted(lines) == [2, 3, 5, 6]
 
@@ -669,7 +670,7 @@ def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
         def has_started(self):
             return at("waiting", self.run, self.w) <= self.x
 
-    assert search(Blocked, **options).warnings[1:] == (  # the first is of the stuck processes
+    assert list_doubts(search(Blocked, **options))[1:] == (  # the first is of the stuck processes
         "at('critical', ...) is false in every state: no instance of run gets there",
     )
 

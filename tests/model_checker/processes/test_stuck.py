@@ -30,6 +30,7 @@ from dscheck import (
 )
 from dscheck.checker.search.long_calls import LongCalls
 from dscheck.common.user_frames import library_folders
+from support.doubts import list_doubts
 
 
 class Base(Model):
@@ -56,7 +57,7 @@ class Transfers(Base):
 @pytest.mark.parametrize("options", [{}, {"direct": "on"}, {"engine": "symbolic"}, {"depth": 3}], ids=str)
 def test_processes_that_wait_for_each_other_are_named(options):
     result = explore(Transfers(), strict=True, **options)
-    [warning] = result.warnings
+    [warning] = list_doubts(result)
     assert result.verdict is Verdict.UNDECIDED
     assert "transfer('ab') stays at line" in warning
     assert warning.count("requires `account not in self.held`") == 2
@@ -68,7 +69,7 @@ def test_walks_and_a_resumed_search_report_them_too(tmp_path):
     assert "a walk ends while a process still waits" in str(explore(Transfers(), walks=20, workers=1))
     first, resumed = (explore(Transfers(), checkpoint=tmp_path) for _ in range(2))
     assert resumed.verdict is Verdict.HOLDS
-    assert resumed.warnings == first.warnings != ()
+    assert list_doubts(resumed) == list_doubts(first) != ()
 
 
 @pytest.mark.slow
@@ -83,7 +84,7 @@ def test_a_bound_or_an_ends_method_may_end_a_run():
         def holds_none_or_both(self):
             return len(self.held) != 1
 
-    assert explore(Bounded()).warnings == explore(Ending()).warnings == ()
+    assert list_doubts(explore(Bounded())) == list_doubts(explore(Ending())) == ()
 
 
 @pytest.mark.sampled(2)
@@ -104,7 +105,7 @@ def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct)
             yield from self.wait(2)
 
     line = Ticking.wait.__code__.co_firstlineno
-    [warning] = explore(Ticking(), direct=direct).warnings
+    [warning] = list_doubts(explore(Ticking(), direct=direct))
     assert f"line {line + 2} in wait, called from line {line + 7}, and requires `self.x == value`" in warning
 
 
@@ -183,7 +184,7 @@ class Crashes(Base):
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("model", [Echo, QueuedJobs, Crashes])
 def test_a_process_that_is_idle_or_down_is_not_stuck(model):
-    assert explore(model()).warnings == ()
+    assert list_doubts(explore(model())) == ()
     assert explore(model(), deadlock=True).verdict is Verdict.HOLDS
 
 
@@ -195,7 +196,7 @@ def test_the_clients_of_a_server_that_forgets_to_reply_are_stuck():
                 yield from super().call(c)
 
     for model in (Echo, Repeating):
-        warning = explore(model(replies=False), symmetry="on").warnings[-1]
+        warning = list_doubts(explore(model(replies=False), symmetry="on"))[-1]
         assert "call(c1) stays waiting for Ping at line" in warning
         assert "serve(s1)" not in warning
 
@@ -276,13 +277,13 @@ def test_a_checkpoint_from_before_idle_servers_starts_again(tmp_path, monkeypatc
     del manifest["finds_stuck"]
     (tmp_path / "search.json").write_text(json.dumps(manifest))
     result = explore(Echo(), checkpoint=tmp_path)
-    assert (result.verdict, result.states, result.warnings) == (Verdict.HOLDS, states, ())
+    assert (result.verdict, result.states, list_doubts(result)) == (Verdict.HOLDS, states, ())
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["bakery", "ricart_agrawala"])
 def test_the_catalogue_has_no_stuck_process(name):
-    assert explore(name, turns=1).warnings == ()
+    assert list_doubts(explore(name, turns=1)) == ()
 
 
 def test_a_busy_wait_is_refused():

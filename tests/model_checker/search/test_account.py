@@ -35,6 +35,7 @@ from dscheck.checker.search.reports.junit import render_junit
 from dscheck.checker.search.reports.sarif import render_sarif
 from dscheck.common.account import Account
 from support.command import dscheck
+from support.doubts import list_doubts
 
 
 class Proposer(Node):
@@ -227,10 +228,10 @@ def test_fairness_and_zero_budgets_are_named():
 
 @pytest.mark.slow
 def test_durable_without_crashes_is_a_warning():
-    [warning] = explore(Shop).warnings
+    [warning] = list_doubts(explore(Shop))
     assert warning.startswith("no node crashes, so durable(...) has no effect on Party.done")
-    assert not explore(Shop, crashes=1).warnings
-    assert not explore(Duel, properties=["natural"]).warnings
+    assert not list_doubts(explore(Shop, crashes=1))
+    assert not list_doubts(explore(Duel, properties=["natural"]))
 
 
 @pytest.mark.slow

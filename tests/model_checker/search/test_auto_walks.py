@@ -14,6 +14,7 @@ from dscheck.checker.search.forecast import forecast_states
 from dscheck.cli.output.progress import format_search_progress
 from model_checker.differential.agreement import check_trace, without_measurements
 from support.command import dscheck
+from support.doubts import list_doubts
 
 
 @pytest.fixture(autouse=True)
@@ -106,7 +107,7 @@ class TestDuringTheSearch:
                 return self.steps == 20
 
         result = explore(Tall, length=12, states=500)
-        assert result.warnings == ("the goal is_taller was not reached in the explored states",)
+        assert result.notes == ("the goal is_taller was not reached in the explored states",)
         assert dict(result.summary_rows())["reached"] == "is_tall by a random walk"
         goals = result.to_json()["covered"]["goals"]
         assert [(goal["reached"], goal["is_only_walked"]) for goal in goals] == [(True, True), (False, False)]
@@ -155,7 +156,10 @@ def test_a_goal_beyond_the_depth_is_reached_but_keeps_its_warning():
             return self.number == 5
 
     result = explore(Aims, depth=3)
-    assert (result.unreached, result.warnings) == ((), ("the goal is_five was not reached up to depth 3",))
+    assert (result.unreached, list_doubts(result)) == (
+        (),
+        ("the goal is_five was not reached up to depth 3",),
+    )
 
 
 @pytest.mark.exhaustive
@@ -197,7 +201,7 @@ def test_an_error_beyond_the_depth_does_not_refuse_the_model():
 
     result = explore(Misuses, depth=2)
     assert (result.verdict, log) == (Verdict.HOLDS, [])
-    assert any("walks were stopped" in text and "undeclared" in text for text in result.warnings)
+    assert any("walks were stopped" in text and "undeclared" in text for text in list_doubts(result))
 
 
 @pytest.mark.slow

@@ -238,7 +238,7 @@ def test_a_full_disk_ends_the_checkpoint_and_not_the_search(tmp_path: Path) -> N
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, original)
     assert result.verdict is Verdict.HOLDS
-    assert any("is out of date" in warning for warning in result.warnings)
+    assert any("is out of date" in warning for warning in result.notes)
 
 
 @pytest.mark.slow
@@ -281,7 +281,7 @@ def test_warns_if_time_runs_out_while_loading(tmp_path: Path) -> None:
     explore(Slow(), checkpoint=tmp_path)
     result = explore(Slow(), checkpoint=tmp_path, time=0.2)
     assert (result.verdict, result.states, result.levels) == (Verdict.UNDECIDED, 0, ())
-    assert any("allow more time" in warning for warning in result.warnings)
+    assert any("allow more time" in warning for warning in result.notes)
     assert explore(Slow(), checkpoint=tmp_path).states == 51
 
 

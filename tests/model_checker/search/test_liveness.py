@@ -25,6 +25,7 @@ from dscheck import (
     var,
 )
 from support.command import dscheck
+from support.doubts import list_doubts
 
 ENGINES: tuple[Any, ...] = ("explicit", "symbolic")
 
@@ -132,7 +133,7 @@ def test_an_incomplete_search_leaves_liveness_unchecked() -> None:
     for limits in ({"states": 5}, {"states": 5, "engine": "symbolic"}):
         result = explore(Counts(), **limits)  # type: ignore[arg-type]
         assert (result.verdict, result.unchecked_liveness) == (Verdict.UNDECIDED, ("ten",))
-        assert any("not checked: ten" in warning for warning in result.warnings)
+        assert any("not checked: ten" in warning for warning in result.notes)
 
 
 @pytest.mark.slow
@@ -157,7 +158,7 @@ def test_a_leads_to_whose_condition_never_holds_is_vacuous() -> None:
 
     result = explore(Idle())
     assert result.verdict is Verdict.UNDECIDED
-    assert "repaired is vacuous: its trigger (the first condition) never holds" in result.warnings
+    assert "repaired is vacuous: its trigger (the first condition) never holds" in list_doubts(result)
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ import pytest
 from dscheck import ModelError, explore
 from dscheck.checker.rules.system import System
 from model_checker.ladder_models import Greets, Ladder
+from support.doubts import list_doubts
 
 
 @pytest.mark.sampled(2)
@@ -57,7 +58,7 @@ def test_an_interrupted_audit_keeps_the_result(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(System, "audit", interrupt)
     result = explore(Ladder(), audit="all")
     assert result.sentence() == "Ladder holds in all its 5 states"
-    assert result.warnings == ("the audit stopped early, after 0 runs",)
+    assert list_doubts(result) == ("the audit stopped early, after 0 runs",)
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ import pytest
 
 from dscheck import DscheckError, explore
 from model_checker.ladder_models import Anywhere, Greets, Ladder, Overshoots
+from support.doubts import list_doubts
 
 
 def test_json_is_plain_and_complete() -> None:
@@ -36,7 +37,7 @@ def test_actions_that_are_never_enabled_are_reported() -> None:
     result = explore(Greets(climbers=1, top=2))
     assert result.actions == {"climb": 4, "greet": 0, "look_down": 0, "on_hello": 0}
     assert result.never_enabled == ("greet", "look_down", "on_hello")
-    assert result.warnings == ("never enabled in any of 4 states: greet, look_down, on_hello",)
+    assert list_doubts(result) == ("never enabled in any of 4 states: greet, look_down, on_hello",)
 
 
 def test_the_state_graph_has_all_states_and_transitions() -> None:

@@ -230,7 +230,7 @@ def test_a_violation_is_reported_if_time_ends_while_its_trace_is_simplified(monk
     assert [step.label for step in result.trace.steps] == ["go()"] * 50
     assert result.finding is not None
     assert result.finding.name == "stops"
-    assert "the trace was not minimised: no time was left" in result.warnings
+    assert "the trace was not minimised: no time was left" in result.notes
 
 
 @pytest.mark.slow

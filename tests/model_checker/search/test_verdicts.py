@@ -19,6 +19,7 @@ from model_checker.ladder_models import (
     Stuck,
     Unreached,
 )
+from support.doubts import list_doubts
 
 
 def test_holds_after_all_states() -> None:
@@ -26,7 +27,7 @@ def test_holds_after_all_states() -> None:
     assert (result.verdict, result.exit_code, result.stop) == (Verdict.HOLDS, 0, "exhausted")
     assert result.sentence() == "Ladder holds in all its 25 states"
     assert result.states == sum(result.levels) == 25
-    assert result.warnings == ()
+    assert list_doubts(result) == ()
 
 
 def test_holds_up_to_the_requested_depth() -> None:
@@ -34,7 +35,7 @@ def test_holds_up_to_the_requested_depth() -> None:
     assert (result.verdict, result.stop, result.depth) == (Verdict.HOLDS, "depth", 4)
     assert result.sentence() == "Ladder holds up to depth 4 (2 states at that depth were not expanded)"
     assert result.frontier == result.levels[-1] == 2
-    assert result.warnings == ("the goal arrives was not reached up to depth 4",)
+    assert list_doubts(result) == ("the goal arrives was not reached up to depth 4",)
 
 
 def test_a_depth_that_suffices_for_all_states_is_no_limit() -> None:
@@ -64,7 +65,7 @@ def test_parameters_with_an_empty_range_are_vacuous() -> None:
     assert result.sentence() == "Lonely never reaches somebody in any of 5 states"
     result = explore(Lonely(), properties=["nobody"])
     assert result.verdict is Verdict.UNDECIDED
-    assert result.warnings == ("nobody is vacuous: its parameters have an empty range",)
+    assert list_doubts(result) == ("nobody is vacuous: its parameters have an empty range",)
 
 
 @pytest.mark.slow

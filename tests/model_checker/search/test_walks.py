@@ -267,7 +267,7 @@ def test_the_report_lists_actions_and_goals():
     rows = dict(result.summary_rows())
     assert (rows["taken"], rows["reached"]) == ("append 12", "grows")
     assert rows["covered"].endswith("3 walks with seed 0")
-    assert "never taken in the explored states: never" in result.warnings
+    assert "never taken in the explored states: never" in result.notes
 
 
 @pytest.mark.slow

@@ -24,6 +24,7 @@ from dscheck import (
 )
 from dscheck.specifications.register import Register
 from model_checker.ladder_models import Climber, Ladder, OneByOne, Stuck
+from support.doubts import list_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -57,7 +58,7 @@ class Vacuous(Ladder):
 
 
 def test_vacuous_properties_are_reported() -> None:
-    assert explore(Vacuous()).warnings == (
+    assert list_doubts(explore(Vacuous())) == (
         "fair is vacuous: it reads no variable",
         "still is vacuous: all states map to the same abstract state",
         "register is vacuous: no operation was recorded",
@@ -66,9 +67,11 @@ def test_vacuous_properties_are_reported() -> None:
 
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_ends_without_a_terminal_state_is_vacuous(engine: Any) -> None:
-    assert explore(Restless(), engine=engine).warnings == ("done is vacuous: there is no terminal state",)
-    assert explore(NeverOver(), engine=engine).warnings == ()  # a constant False states that there is none
-    assert explore(Restless(), engine=engine, deadlock=False).warnings == ()
+    assert list_doubts(explore(Restless(), engine=engine)) == ("done is vacuous: there is no terminal state",)
+    assert (
+        list_doubts(explore(NeverOver(), engine=engine)) == ()
+    )  # a constant False states that there is none
+    assert list_doubts(explore(Restless(), engine=engine, deadlock=False)) == ()
 
 
 class Peer(Node):
@@ -143,7 +146,7 @@ class Floods(Grows):
 def test_unbounded_variables_are_named(model: Model, names: tuple[str, ...]) -> None:
     result = explore(model, states=20_000)
     assert result.growing == names
-    assert result.warnings[-1].startswith(f"{', '.join(names)} kept growing and may be unbounded")
+    assert result.notes[-1].startswith(f"{', '.join(names)} kept growing and may be unbounded")
 
 
 def test_a_flag_is_no_collection() -> None:

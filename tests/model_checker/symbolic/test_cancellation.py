@@ -118,4 +118,4 @@ def test_a_violation_is_reported_even_without_time_for_its_trace(monkeypatch: py
     monkeypatch.setattr(warmup, "_MAX_BATCHES", 0)
     result = explore(Overshoots(climbers=3, top=9), engine="symbolic")
     assert (result.verdict, result.stop, result.trace) == (Verdict.UNDECIDED, "time", None)
-    assert any("a violation exists, but" in warning for warning in result.warnings)
+    assert any("a violation exists, but" in warning for warning in result.notes)

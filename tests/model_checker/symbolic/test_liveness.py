@@ -174,7 +174,7 @@ def test_a_violation_is_reported_even_without_time_for_its_trace() -> None:
     with patch.object(symbolic_liveness, "find_path", halted):
         result = check_symbolically(Cellar(switches=3, left=1), "lit")
     assert (result.verdict, result.stop, result.unchecked_liveness) == (Verdict.UNDECIDED, "time", ("lit",))
-    assert any("a violation exists, but" in warning for warning in result.warnings)
+    assert any("a violation exists, but" in warning for warning in result.notes)
 
 
 class Flickers(Model):

@@ -91,6 +91,8 @@ class Model(VariableOwner):
     _setup_run: SetupRun | None = None
     """Collects the nodes and domains while `setup` runs; None at other times."""
     _behaviour: Behaviour
+    _given_parameters: frozenset[str]
+    """The names of those that were passed to the constructor."""
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
@@ -134,6 +136,7 @@ class Model(VariableOwner):
             conflict = find_conflict(cls, map(type, self.layout.nodes))
             if conflict and not _fall_back(self, params, conflict):
                 _initialize(self, cls, params)  # the failed attempts have overwritten it
+        vars(self)["_given_parameters"] = frozenset(params)
         if not __debug__:
             from dscheck.checker.notation.assertions import reject_stripped_asserts
 

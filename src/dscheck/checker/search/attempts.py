@@ -30,7 +30,6 @@ from dscheck.checker.search.auditing import is_mutating
 from dscheck.checker.search.auto_walks import AutoWalks
 from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened
 from dscheck.checker.search.exploration import Exploration
-from dscheck.checker.search.omissions import omit_unsupported
 from dscheck.checker.search.ordered_search import SecondSearch, record_orders
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.result import Result
@@ -102,12 +101,11 @@ class Attempts:
             # Coverage lists the values of whole places, and `mutate` compares them.
             if request.engine != "explicit" or request.coverage or is_mutating.get():
                 unsplit = None
-            current = omit_unsupported(model, request)
             exploration: Exploration | DividedWalks
             if request.walks is None:
                 exploration = Exploration(
                     model,
-                    current,
+                    request,
                     budget,
                     self.threads,
                     checkpoint,
@@ -115,19 +113,19 @@ class Attempts:
                     unsplit,
                     max_states=self.max_states,
                     allowance=self.allowance,
-                    create_walks=self._prepare_walks(model, current),
+                    create_walks=self._prepare_walks(model, request),
                 )
             else:
                 from dscheck.checker.search.walk_parts import DividedWalks
 
-                exploration = DividedWalks(model, current, budget, self.threads, self.pool)
+                exploration = DividedWalks(model, request, budget, self.threads, self.pool)
             try:
                 # The search counts as discarded, unless it turns out to be the last.
                 with Phase(phases.DISCARDED, is_whole=True) as phase:
                     result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
                     if result is not None and not exploration.needs_tracked_runs:
                         if isinstance(exploration, Exploration):
-                            result = self._decide_orders(exploration, result, current)
+                            result = self._decide_orders(exploration, result, request)
                         phase.name, phase.is_whole = phases.OTHER, False
             except CannotSplit as error:
                 if unsplit is None or error.labels <= unsplit:

@@ -24,7 +24,7 @@ from dscheck.checker.search.request import UNLIMITED_WALKS, Request, checks_dead
 from dscheck.common.files import find_working_directory
 from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
 
-_OMITTED: Final = ("time", "memory", "disk", "cluster", "omission", "stuck")
+_OMITTED: Final = ("time", "memory", "disk", "cluster", "stuck")
 """These fields of a request are specific to a machine, or internal. They do not affect the counterexample."""
 
 
@@ -84,8 +84,7 @@ def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     # dscheck may have run a stand-in for the user's class, but the command must name the class itself.
     cls: type[Model] = find_original(type(model))
     values = {field.name: getattr(request, field.name) for field in fields(request)}
-    # `request.properties` may be dscheck's own selection, while `selected` is only the user's.
-    values.update(engine=engine, properties=request.selected)
+    values.update(engine=engine)
     if engine == "explicit":
         values.update(layers=None)
     defaults = {field.name: field.default for field in fields(request)} | {"deadlock": checks_deadlock(cls)}

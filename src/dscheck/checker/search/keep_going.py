@@ -143,8 +143,8 @@ class KeepGoing:
         request = result.request
         # The course of random walks depends on the selected properties, so they need the same selection.
         if kind not in (DEADLOCK, STUCK, METHOD) and request.walks is None and result.auto_walks is None:
-            request = replace(request, properties=(name,), omission=None)
-        elif request.selected == ():  # the command line cannot select no property
+            request = replace(request, properties=(name,))
+        elif request.properties == ():  # the command line cannot select no property
             request = self._request
         return build_invocation(self._model, request, result.engine)
 

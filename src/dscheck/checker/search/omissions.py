@@ -17,14 +17,10 @@ A property that the user has selected with `--property` is never left out.
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from dscheck._compat.catalogue import is_in_catalogue
 from dscheck.checker.notation.inheritance import list_advisory_properties, list_new_properties
-from dscheck.checker.rules.system import list_default_properties
-from dscheck.checker.search.reduction.symmetry import list_unsupported
-from dscheck.common.account import Omission
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -51,35 +47,12 @@ def format_exceptions(names: Collection[str]) -> str:
 
 def list_advisory(model: Model, request: Request) -> list[str]:
     """Return the properties whose failure is no violation. A selected property always counts."""
-    return list_advisory_properties(type(model)) if request.selected is None else []
+    return list_advisory_properties(type(model)) if request.properties is None else []
 
 
 def find_failed(model: Model, request: Request, finding: Finding | None) -> str | None:
     """Return the advisory property that a subclass violates, or the new one that raises on it."""
-    if finding is None or request.selected is not None:
+    if finding is None or request.properties is not None:
         return None
     name = finding.raising_method or finding.name
     return name if may_fail(model, name, has_raised=finding.kind == "fault") else None
-
-
-def omit_unsupported(model: Model, request: Request) -> Request:
-    """Leave out the properties of later revisions that `symmetry="on"` does not support, which is a doubt."""
-    if request.properties is not None or request.symmetry != "on":
-        return request
-    unsupported = {declared.name for declared in list_unsupported(model)}
-    names = list_default_properties(model)
-    dropped = [name for name in names if name in unsupported]
-    # If an original property is unsupported too, leaving out the new ones would not help.
-    if not dropped or not unsupported <= set(list_new_properties(type(model))):
-        return request
-    omission = Omission(
-        ", ".join(dropped),
-        len(dropped),
-        "not with symmetry reduction",
-        "leave out --symmetry on",
-        may_hide_violation=True,
-        name="not-with-symmetry",
-    )
-    return replace(
-        request, properties=tuple(name for name in names if name not in dropped), omission=omission
-    )

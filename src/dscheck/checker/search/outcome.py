@@ -175,14 +175,11 @@ class ModelOutcome(Outcome):
         return _HEADER_PIXELS + _STEP_PIXELS * (len(trace.steps) if trace is not None else 0)
 
     def _header_json(self, format: Format) -> dict[str, Any]:
-        request = asdict(self.request)
-        if omission := getattr(self.request, "omission", None):  # the request of a proof has none
-            request["omission"] = {**omission.to_json(), "unit": omission.unit}
         return {
             **format.header(self.verdict, self.list_notices()),
             "exit_code": self.exit_code,
             "model": {**asdict(self.origin), "params": dict(self.params)},
-            "request": request,
+            "request": asdict(self.request),
             "sentence": self.sentence(),
             "account": self.account.to_json(),
             "notes": list(self.notes),

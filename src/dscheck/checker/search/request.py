@@ -21,7 +21,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import parameters_of, reject_misspelt
 from dscheck.checker.rules.compiler import Compile
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.common.account import Omission, check_strictness, parse_accepted
+from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, OptionError, from_arguments, require_choice, require_positive
@@ -171,16 +171,6 @@ class Request:
     accept: Annotated[tuple[str, ...], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
-    omission: Omission | None = None
-    """Set if dscheck itself has narrowed `properties`, as it may for symmetry reduction.
-
-    It names the properties that were left out, with the reason.
-    """
-
-    @property
-    def selected(self) -> tuple[str, ...] | None:
-        """The properties that the caller has selected; None if it has not, or if `omission` is set."""
-        return self.properties if self.omission is None else None
 
     def __post_init__(self) -> None:
         if self.depth is not None and self.depth < 0:

@@ -157,11 +157,7 @@ def _describe_liveness_assumptions(
 def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
     checked = {entry.name for entry in result.properties}
     declared = (entry.name for kind in PROPERTIES for entry in system.model.declared(kind))
-    # The request has an omission if dscheck itself has dropped properties from the selection. Otherwise an
-    # unchecked property is one that the user did not select.
-    if result.request.omission is not None:
-        yield result.request.omission
-    elif names := [name for name in declared if name not in checked]:
+    if names := [name for name in declared if name not in checked]:
         yield Omission(", ".join(names), len(names), "not selected", "leave out --property", ignored=True)
     if system.model.layout.processes and not result.request.stuck:
         option = format_option("deadlock", "False")
