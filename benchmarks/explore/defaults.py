@@ -2,7 +2,7 @@
 
 Each model is searched with default options, and with each value of `symmetry` and `direct` that makes a
 difference. A search that has become slower than the default is stopped. All use one worker, and the times are
-CPU seconds of `explore` alone. A search in which `symmetry="on"` leaves out a property does not count.
+CPU seconds of `explore` alone.
 The defaults were tuned on these inputs.
 """
 
@@ -96,8 +96,6 @@ def compare(job: Job, runs: int) -> Row:
         try:
             other, seconds = time_search(job, options, min(default, best))
         except NotSymmetric, TimeoutError:
-            continue
-        if other.request.omission is not None:  # `symmetry="on"` has left out a property
             continue
         if (other.states, other.transitions) != (result.states, result.transitions):
             raise BenchmarkError(f"{job['model']} has other counts with {options}")

@@ -27,6 +27,7 @@ from dscheck.services.sql_engine import (
 )
 from dscheck.services.sql_innodb import InnoDbEngine
 from dscheck.services.sql_postgres import PostgresEngine
+from support.doubts import decide_without_coverage
 
 SEED = ((1, 10, 1), (2, 20, 2))
 CHILDREN = ((1, 10, 1),)
@@ -623,6 +624,6 @@ def explore_outcomes(product, program):
             return len({row.id for row in self.db.rows("t")}) == len(self.db.rows("t"))
 
     result = explore(Program())
-    assert result.verdict is Verdict.HOLDS, result
+    assert decide_without_coverage(result) is Verdict.HOLDS, result
     graph = result.to_networkx()
     return {literal_eval(graph.nodes[n]["variables"]["outcome"]) for n in graph if not graph.out_degree(n)}

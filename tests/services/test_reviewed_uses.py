@@ -7,7 +7,7 @@ import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, always, explore, process, remote, require, var
 from dscheck.services import Kafka, Postgres, Queue, Redis
-from support.doubts import list_doubts
+from support.doubts import list_mistakes
 
 pytestmark = pytest.mark.slow
 
@@ -70,7 +70,7 @@ def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
     result = search(Inspects())
     assert result.verdict is Verdict.HOLDS
     pattern = r"\w+ \(test_reviewed_uses.py, line \d+\): `(.*)` is for properties: .*; await (.*) instead"
-    assert dict(re.fullmatch(pattern, warning).groups() for warning in list_doubts(result)) == {
+    assert dict(re.fullmatch(pattern, warning).groups() for warning in list_mistakes(result)) == {
         "self.db.rows": "its select(...)",
         "self.redis.elements": "its lrange(...)",
         "self.redis.data": "its get(...) or put(...)",
@@ -78,7 +78,7 @@ def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
         "self.kafka.lag": "a @remote method of a subclass",
         "database.rows": "its select(...)",
     }
-    assert set(list_doubts(result)) <= set(list_doubts(result))
+    assert set(list_mistakes(result)) <= set(list_mistakes(result))
 
 
 def test_properties_scripts_assertions_and_namesakes_get_none():
@@ -91,7 +91,7 @@ def test_properties_scripts_assertions_and_namesakes_get_none():
             await self.db.select("t", where=lambda row: row.count_for_property)
 
     result = search(Observes())
-    assert list_doubts(result) == ()
+    assert list_mistakes(result) == ()
     assert not any("test_reviewed_uses.py" in text for text in result.account.assumptions)
 
 
@@ -103,7 +103,7 @@ def test_an_inspection_in_a_guard_is_an_assumption():
             self.seen = len(await self.db.select("t"))
 
     result = search(Waits())
-    assert list_doubts(result) == ()
+    assert list_mistakes(result) == ()
     assert any("`self.db.rows` shows the current state" in text for text in result.account.assumptions)
 
 
@@ -131,7 +131,7 @@ def test_a_consumer_that_never_reads_the_records_of_setup_gets_a_warning():
 
     result = search(HasRecords())
     assert result.verdict is Verdict.HOLDS
-    [warning] = [text for text in list_doubts(result) if "never reads the records of setup" in text]
+    [warning] = [text for text in list_mistakes(result) if "never reads the records of setup" in text]
     assert re.match(r'run \(test_reviewed_uses.py, line \d+\): .*auto_offset_reset="earliest"', warning)
     assert search(FromStart()).verdict is Verdict.VIOLATED
 
@@ -153,7 +153,7 @@ def test_a_timeout_is_not_taken_for_the_size_of_a_batch():
             await self.kafka.subscribe("g").poll(1.0)
 
     advice = "sets max_records to 1.0; for a timeout, write poll(wait=False)"
-    assert sum(warning.endswith(advice) for warning in list_doubts(search(Polls()))) == 1
+    assert sum(warning.endswith(advice) for warning in list_mistakes(search(Polls()))) == 1
 
 
 def test_the_advice_for_a_needless_await_is_to_remove_it():

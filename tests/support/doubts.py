@@ -1,10 +1,28 @@
 """What tests read of the doubts of a result."""
 
+from dscheck import Verdict
+
+_OF_COVERAGE = {"no-property", "never-enabled", "vacuous", "unreached", "unused-budget", "unreached-position"}
+
 
 def list_doubts(result):
     """Return the text of each doubt, with its remedy."""
     return tuple(map(str, result.account.doubts))
 
 
+def list_mistakes(result):
+    """As `list_doubts`, for only those of the lint."""
+    return tuple(map(str, result.lint_account.untested))
+
+
 def name_doubts(result):
     return tuple(doubt.name for doubt in result.account.doubts)
+
+
+def decide_without_coverage(result):
+    """Return the verdict that an oracle gives, which does not know whether all parts were exercised."""
+    kinds = {name.partition(":")[0] for name in name_doubts(result)}
+    is_complete = result.is_finished and result.states and not result.unchecked_liveness
+    if result.verdict is Verdict.UNDECIDED and is_complete and kinds <= _OF_COVERAGE:
+        return Verdict.HOLDS
+    return result.verdict

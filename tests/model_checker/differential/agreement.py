@@ -12,6 +12,7 @@ from dscheck.checker.notation.properties import LIVENESS, MONITORED, SAFETY
 from dscheck.checker.rules.direct.policy import Direct
 from model_checker.oracle import OracleResult, search
 from model_checker.oracle.liveness import build_graph, verdict
+from support.doubts import decide_without_coverage
 
 DIRECT_MODES: tuple[Direct, ...] = ("off", "on", "auto")
 
@@ -74,11 +75,6 @@ def check_trace(model: Model, result: Result) -> None:
     assert replayed.finding == result.finding
 
 
-def unless_vacuous(verdict: Verdict, result: Result) -> Verdict:
-    """Return the oracle's verdict, which does not know that a search of vacuous properties is undecided."""
-    return Verdict.UNDECIDED if verdict is Verdict.HOLDS and result.is_vacuous else verdict
-
-
 def check_coverage(
     expected: OracleResult, result: Result, liveness: set[Verdict], is_monitored: bool
 ) -> None:
@@ -88,7 +84,7 @@ def check_coverage(
     assert {goal.name for goal in result.goals} - set(result.unreached_by_search) == expected.reached
     missed = bool(result.unreached) and result.stop == "exhausted"
     holds = Verdict.HOLDS if expected.states and Verdict.UNDECIDED not in liveness else Verdict.UNDECIDED
-    assert result.verdict is (Verdict.VIOLATED if missed or not is_live else unless_vacuous(holds, result))
+    assert decide_without_coverage(result) is (Verdict.VIOLATED if missed or not is_live else holds)
     if is_monitored:
         # The oracle keeps the whole history, so it distinguishes more states, and finds some later.
         assert len(result.levels) <= len(expected.levels)
@@ -115,6 +111,4 @@ def without_measurements(result: Result) -> dict[str, Any]:
     for measured in ("seconds", "python_seconds", "store_bytes", "value_bytes", "bytes_per_state"):
         del data["cost"][measured]
     del data["request"]["memory"]
-    if result.beyond_depth is not None:
-        data["beyond_depth"] = without_measurements(result.beyond_depth)
     return data

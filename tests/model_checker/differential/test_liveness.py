@@ -12,13 +12,14 @@ from hypothesis import strategies as st
 from dscheck import Verdict, action, enabled, explore, leads_to, receive, taken, until
 from dscheck.checker import notation
 from dscheck.checker.notation.properties import TEMPORAL
-from model_checker.differential.agreement import check_trace, unless_vacuous
+from model_checker.differential.agreement import check_trace
 from model_checker.differential.cells import Cell, Digit, Ping, Pong
 from model_checker.differential.machine import Machine, Program, build
 from model_checker.differential.strategies import NEVER, conditions, programs, terms
 from model_checker.differential.terms import Scope, Truth
 from model_checker.oracle.formulas import formula_holds
 from model_checker.oracle.liveness import FIXED_FORMS, build_graph, verdict
+from support.doubts import decide_without_coverage
 from support.sampling import scale_count
 
 pytestmark = pytest.mark.slow
@@ -101,7 +102,7 @@ def test_engines_and_oracle_agree(
     graph = build_graph(instance, depth)
     assert len(graph.states) == result.states + result.pruned
     [declared] = instance.declared(kind)
-    assert result.verdict is unless_vacuous(verdict(graph, instance, declared), result)
+    assert decide_without_coverage(result) is verdict(graph, instance, declared)
     for direct in ("on", "off"):
         forced = explore(model(), direct=direct, **limits)  # type: ignore[arg-type]
         assert (forced.verdict, forced.stuck, forced.levels) == (result.verdict, result.stuck, result.levels)

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from dscheck import Verdict, explore, var, view
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.reduction import view_audit
-from model_checker.differential.agreement import check_trace, unless_vacuous, without_measurements
+from model_checker.differential.agreement import check_trace, without_measurements
 from model_checker.differential.cells import Cell, Digit
 from model_checker.differential.machine import Machine, Program
 from model_checker.differential.strategies import NEVER, conditions, programs, terms
@@ -21,6 +21,7 @@ from model_checker.differential.terms import Truth
 from model_checker.differential.test_liveness import FAIRNESS, with_property
 from model_checker.oracle import search
 from model_checker.oracle.liveness import build_graph, verdict
+from support.doubts import decide_without_coverage
 from support.sampling import scale_count
 
 pytestmark = pytest.mark.slow
@@ -79,7 +80,7 @@ def test_engine_and_oracle_agree(
     assert result.states == search(model()).states
     instance = model()
     [declared] = instance.declared(kind)
-    assert result.verdict is unless_vacuous(verdict(build_graph(instance, None), instance, declared), result)
+    assert decide_without_coverage(result) is verdict(build_graph(instance, None), instance, declared)
     if result.verdict is Verdict.VIOLATED:
         check_trace(model(), result)
     assert explore(model(), audit="none", workers=1, direct="on", **limits).levels == result.levels

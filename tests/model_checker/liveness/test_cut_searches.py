@@ -10,8 +10,8 @@ import dscheck
 from dscheck import Model, Verdict, action, bound, explore, require, var
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.properties import LIVENESS
-from model_checker.differential.agreement import unless_vacuous
 from model_checker.oracle.liveness import FIXED_FORMS, build_graph, verdict
+from support.doubts import decide_without_coverage
 
 pytestmark = pytest.mark.slow
 
@@ -63,7 +63,7 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
         for depth in range(SIZE):
             result = explore(model, depth=depth, engine=engine)
             assert result.verdict in (full.verdict, Verdict.UNDECIDED), (seed, depth)
-            assert result.verdict is unless_vacuous(compute_oracle_verdict(model(), depth), result), (
+            assert decide_without_coverage(result) is compute_oracle_verdict(model(), depth), (
                 seed,
                 depth,
             )
@@ -93,7 +93,7 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
         unbounded = random_model(random, kind)
         model = with_random_bound(random, unbounded)
         result, truth = explore(model, engine=engine), compute_oracle_verdict(unbounded())
-        assert result.verdict is unless_vacuous(compute_oracle_verdict(model()), result), seed
+        assert decide_without_coverage(result) is compute_oracle_verdict(model()), seed
         if result.verdict is Verdict.VIOLATED:
             assert truth is Verdict.VIOLATED, seed
         if result and truth is Verdict.VIOLATED:  # the counterexample lies beyond the bound

@@ -28,7 +28,7 @@ from model_checker.differential.agreement import (
 from model_checker.members.generator import generate
 from model_checker.oracle import OracleResult, search
 from model_checker.plain_python.comparison import load_model
-from support.doubts import list_doubts
+from support.doubts import list_mistakes
 
 MODES: dict[str, dict[str, Any]] = {
     "default": {},
@@ -99,7 +99,7 @@ def summarize(result: Result) -> dict[str, Any]:
     }
     if result.finding is None:
         counts = result.levels, result.transitions, result.actions, result.terminal_states
-        return summary | {"verdict": result.verdict, "counts": counts, "mistakes": list_doubts(result)}
+        return summary | {"verdict": result.verdict, "counts": counts, "mistakes": list_mistakes(result)}
     if result.finding.kind not in ("leads_to", "sometimes"):
         summary["steps"] = len(result.trace.steps)
     return summary

@@ -8,7 +8,7 @@ import pytest
 
 from dscheck import Model, ModelError, action, explore, param, var
 from support.command import dscheck
-from support.doubts import list_doubts
+from support.doubts import list_mistakes
 
 Locking = Literal["no-lock", "row-lock"]
 Mode = StrEnum("Mode", {"NONE": "no-lock", "ROW": "row-lock"})
@@ -42,7 +42,7 @@ def annotate(annotation):
 )
 def test_a_misspelt_value_is_refused(annotation):
     model = annotate(annotation)
-    assert list_doubts(explore(model, locking="no-lock")) == ()
+    assert list_mistakes(explore(model, locking="no-lock")) == ()
     with pytest.raises(ModelError, match="write one of 'no-lock', 'row-lock'"):
         explore(model, locking="no_lock")
 
@@ -56,24 +56,24 @@ class Extended(Seats):
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize("value", ["optimistic", "row-lock2", "row-locks"])
 def test_a_value_that_may_be_meant_gets_a_warning(value):
-    assert f"Extended.locking is {value!r}, but" in "".join(list_doubts(explore(Extended, locking=value)))
+    assert f"Extended.locking is {value!r}, but" in "".join(list_mistakes(explore(Extended, locking=value)))
 
 
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("annotation", [str, Locking | str, Locking | object, "Undefined"], ids=str)
 def test_an_open_annotation_allows_any_value(annotation):
-    assert list_doubts(explore(annotate(annotation), locking="other")) == ()
+    assert list_mistakes(explore(annotate(annotation), locking="other")) == ()
 
 
 @pytest.mark.parametrize("member", [param("no_lock"), "no_lock"])
 def test_another_value_in_a_subclass_gets_a_warning(member):
-    assert list_doubts(explore(type("Racy", (Seats,), {"locking": member}))) == (
+    assert list_mistakes(explore(type("Racy", (Seats,), {"locking": member}))) == (
         "Racy.locking is 'no_lock', but `locking` is annotated Literal['no-lock', 'row-lock']",
     )
 
 
 def test_a_string_equals_no_member_of_a_plain_enum():
-    [warning] = list_doubts(explore(annotate(Plain)))
+    [warning] = list_mistakes(explore(annotate(Plain)))
     assert warning.endswith("is annotated Plain")
 
 

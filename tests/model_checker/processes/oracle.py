@@ -10,6 +10,7 @@ from textwrap import dedent, indent
 from dscheck import Verdict, explore
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.traces.from_engine import read_variables
+from support.doubts import decide_without_coverage
 
 TEMPLATE = """
 import itertools
@@ -128,7 +129,7 @@ def compare(methods, path, *, paths=150, depth=7, **options):
     disturb = "; ".join(line for name, line in changes.items() if f"self.{name}" in methods) or "pass"
     path.write_text(text := TEMPLATE.format(methods=indent(dedent(methods), "    "), disturb=disturb))
     result = explore(load_class(path, "Subject")(), depth=depth, **options)
-    assert result.verdict is Verdict.HOLDS, str(result)
+    assert decide_without_coverage(result) is Verdict.HOLDS, str(result)
     system, search = result.graph.system, result.graph.search
     namespace = {"__name__": __name__}
     exec(compile(text.partition("class Subject")[0], path, "exec"), namespace)

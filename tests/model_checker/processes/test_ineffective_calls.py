@@ -9,7 +9,7 @@ import pytest
 
 from dscheck import Verdict, explore
 from dscheck.checker import catalogue
-from support.doubts import list_doubts
+from support.doubts import list_mistakes
 
 MODEL = """
 import asyncio, contextlib, functools, gc, time
@@ -109,7 +109,7 @@ def search(folder, kind, body, **options):
 @pytest.mark.sampled(12, ci=2)
 def test_a_slip_gets_one_warning(kind, body, advice, tmp_path):
     result = search(tmp_path, kind, body)
-    [warning] = list_doubts(result)
+    [warning] = list_mistakes(result)
     assert advice in warning
     assert result.verdict is Verdict.UNDECIDED
 

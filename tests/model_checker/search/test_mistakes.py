@@ -11,7 +11,7 @@ import pytest
 from dscheck import Result, Verdict, explore, prove
 from dscheck.checker import catalogue
 from support.command import dscheck
-from support.doubts import list_doubts
+from support.doubts import list_mistakes
 
 MODEL = """\
 from enum import Enum, StrEnum
@@ -94,8 +94,8 @@ def check(path: Path, **options: Any) -> Result:
 
 
 def get_warning(result: Result) -> str:
-    [warning] = list_doubts(result)
-    assert warning in list_doubts(result)
+    [warning] = list_mistakes(result)
+    assert warning in list_mistakes(result)
     return warning
 
 
@@ -136,7 +136,7 @@ def test_a_field_of_a_message_outside_its_annotation(network: str, tmp_path: Pat
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"walks": 5}, {"depth": 2}, {"workers": 2}])
 def test_every_kind_of_search_names_the_step(options: dict[str, Any], tmp_path: Path) -> None:
     assert "s1.ready = 1 after step(s1)" in get_warning(check(write(tmp_path, "s.ready = 1"), **options))
-    assert list_doubts(check(write(tmp_path), **options)) == ()
+    assert list_mistakes(check(write(tmp_path), **options)) == ()
 
 
 def test_symmetry_names_the_node_of_the_step(tmp_path: Path) -> None:
@@ -238,7 +238,7 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
     ],
 )
 def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path) -> None:
-    assert list_doubts(check(write(tmp_path, step, condition))) == ()
+    assert list_mistakes(check(write(tmp_path, step, condition))) == ()
 
 
 @pytest.mark.slow
@@ -253,7 +253,7 @@ def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path)
 def test_a_helper_that_is_no_forgotten_property_gets_no_warning(
     condition: str, helper: str, tmp_path: Path
 ) -> None:
-    assert list_doubts(check(write(tmp_path, condition=condition, members=helper))) == ()
+    assert list_mistakes(check(write(tmp_path, condition=condition, members=helper))) == ()
 
 
 def test_annotations_that_cannot_be_tested_are_ignored(tmp_path: Path) -> None:
@@ -264,15 +264,15 @@ other: Ranked | bool = var(3)
 def ranks(self, one: Ranked, two: "Missing"):
     return one.rank == two.rank
 """
-    assert list_doubts(check(write(tmp_path, "s.ready = self.ranks is None", members=members))) == ()
+    assert list_mistakes(check(write(tmp_path, "s.ready = self.ranks is None", members=members))) == ()
 
 
 @pytest.mark.slow
 def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
     path = write(tmp_path, condition="not s.leads")
-    assert list_doubts(check(path, properties=["known"])) == ()
+    assert list_mistakes(check(path, properties=["known"])) == ()
     path.write_text(path.read_text() + "class Fixed(Cluster):\n    def safe(self, s): return not s.ready\n")
-    assert list_doubts(explore(catalogue.load_class(path, "Fixed"))) == ()
+    assert list_mistakes(explore(catalogue.load_class(path, "Fixed"))) == ()
 
 
 @pytest.mark.slow
@@ -286,7 +286,7 @@ def test_a_function_that_a_method_uses_is_checked(tmp_path: Path) -> None:
 def test_a_proof_warns_too(tmp_path: Path) -> None:
     proof = prove(catalogue.load_class(write(tmp_path, condition="s.role == 'Leader'"), ""))
     assert proof.verdict is Verdict.HOLDS
-    assert ["`s.role` is compared with `'Leader'`" in warning for warning in list_doubts(proof)] == [True]
+    assert ["`s.role` is compared with `'Leader'`" in warning for warning in list_mistakes(proof)] == [True]
 
 
 @pytest.mark.slow
@@ -308,4 +308,4 @@ def test_a_message_takes_positional_arguments(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", catalogue.names())
 def test_a_copy_of_a_catalogue_model_has_no_mistake(name: str, tmp_path: Path) -> None:
     (path := tmp_path / f"{name}.py").write_text(catalogue.text_of(name))
-    assert list_doubts(check(path, states=500, audit="none")) == ()
+    assert list_mistakes(check(path, states=500, audit="none")) == ()

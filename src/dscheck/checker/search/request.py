@@ -252,7 +252,7 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
         # The user may have named properties as an earlier release did.
         properties=translate_names(model, arguments["properties"]),
-        accept=parse_accepted(arguments["accept"]),
+        accept=parse_accepted(arguments.get("accept", ())),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )

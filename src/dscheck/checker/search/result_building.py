@@ -286,6 +286,18 @@ def add_verdict(system: System, result: Result, audits: Account) -> Result:
     if result.finding is not None:
         verdict = Verdict.INVALID if result.finding.kind == "fault" else Verdict.VIOLATED
     else:
-        verdict = account.verdict(complete=result.is_finished and not result.unchecked_liveness)
+        verdict = account.verdict(complete=result.is_finished and not _lacks_liveness(result))
     notes = (*(result.notes if result.finding else ()), *list_notes(result))
     return replace(result, verdict=verdict, account=account, notes=tuple(dict.fromkeys(notes)))
+
+
+def _lacks_liveness(result: Result) -> bool:
+    """Return whether liveness was left open in a way that no accepted doubt makes up for.
+
+    That is so if its check was cut short, or if a depth has left no property that could have failed.
+    """
+    if result.unchecked_liveness:
+        return True
+    untested = {*result.undecided_by_depth, *dict(result.vacuous), *(goal.name for goal in result.goals)}
+    is_any_tested = result.request.deadlock or any(one.name not in untested for one in result.properties)
+    return bool(result.undecided_by_depth) and not is_any_tested

@@ -134,7 +134,7 @@ class Searcher:
             "memory": None,
             "disk": None,
         }
-        request = build_request(type(self._model), options | self._limits)
+        request = replace(build_request(type(self._model), options | self._limits), stuck=False)
         budget = Budget(Limits(seconds=request.time, memory=request.memory))
 
         def search(model: Model) -> tuple[Result, _ExplorationFrom]:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from dscheck.checker.search.diagnostics.properties import NO_OPERATION
-from dscheck.checker.search.reports.headline import checks_nothing, format_range
+from dscheck.checker.search.reports.headline import checks_nothing, describe_depth_limit, format_range
 from dscheck.checker.search.search_outcome import NO_PROPERTY, SearchOutcome
 from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.formatting import join_first
@@ -39,7 +39,7 @@ def find_coverage_doubts(result: SearchOutcome) -> Iterator[Doubt]:
 
 def find_property_doubts(result: SearchOutcome) -> Iterator[Doubt]:
     """Yield the doubts that each concern only one property."""
-    limit = format_option("depth") if result.stop == "depth" else "the @bound"
+    limit = "the depth" if result.stop == "depth" else "the @bound"
     advice = f"raise {limit}" if result.is_partial else ""
     create = Doubt.of_vacuity if result.is_vacuous else Doubt
     for name, reason in result.vacuous:
@@ -52,8 +52,10 @@ def find_property_doubts(result: SearchOutcome) -> Iterator[Doubt]:
         yield Doubt(_describe_unreached(result, name), advice, name=name_doubt("unreached", name))
     for name, reason in result.undecided.items():
         if result.stop == "depth":
-            reason = f"no violation up to depth {result.depth}, but a depth limit cannot decide {name}"
-            remedy = f"leave out {limit}, or select the others with {format_option('property')}"
+            reason = describe_depth_limit(result, name)
+            remedy = (
+                f"leave out {format_option('depth')}, or select the others with {format_option('property')}"
+            )
         else:
             remedy = _BOUND_REMEDY
         yield Doubt(reason, remedy, name=name_doubt("liveness", name))

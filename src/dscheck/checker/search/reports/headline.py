@@ -40,12 +40,20 @@ def explain_undecided(result: SearchOutcome) -> str:
         return f"{STOP_REASONS[result.stop]} before its setup finished"
     if result.pruned and not result.states:
         return "no initial state is within its bound"
+    if result.undecided_by_depth and not result.account.obstacle:
+        return describe_depth_limit(result, join_first(result.undecided_by_depth))
     # If the only reason is an unchecked liveness property, the next case names it.
     if result.is_finished and (result.account.obstacle or not result.unchecked_liveness):
         return result.account.obstacle
     if _is_fully_checked(result):
         return f"no violation in {_format_extent(result)}"
     return f"no violation seen; {_format_partly_checked(result)}"
+
+
+def describe_depth_limit(result: SearchOutcome, liveness: str) -> str:
+    return (
+        f"no violation up to depth {result.depth}, but a search with a depth limit cannot decide {liveness}"
+    )
 
 
 def checks_nothing(result: SearchOutcome) -> bool:
