@@ -33,6 +33,7 @@
     interrupts.py        Ctrl-C
     jobs.py              pools of threads and processes
     parent.py            ends a worker together with its parent
+    launching/           starts the programs under test, and confines them
     cluster/             work on other machines
     minimization.py      minimises a failing set
     exports.py           lazy imports of public names

@@ -22,7 +22,8 @@ from tempfile import NamedTemporaryFile
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.processes import Server, call_libc, find_program, run_setup_command, wait_until
+from dscheck.common.launching.linux import call_libc
+from dscheck.recording.processes import create_tool, find_program, run_tool, wait_until
 
 with suppress(ImportError):  # Windows lacks it
     import fcntl
@@ -58,7 +59,7 @@ def delay_syncs(processes: Sequence[int], log: Path) -> Iterator[None]:
         "--signal=none",
         f"--inject={_SYNC_CALLS}:delay_enter={_SYNC_DELAY}",
     )
-    tracer = Server(
+    tracer = create_tool(
         [find_program("strace", package="strace"), *options, *(f"-p{pid}" for pid in processes)], log
     )
     # The log may have the "attached" lines of an earlier fault, so only its new part is searched.
@@ -118,17 +119,17 @@ class Disk:
         self._image, self.folder = image, folder
         with image.open("wb") as file:
             file.truncate(_IMAGE_BYTES)
-        run_setup_command(
+        run_tool(
             [find_program("mkfs.ext4", "usr/sbin", package="e2fsprogs"), "-q", "-F", "-m", "0", image]
         )  # quiet, on a plain file, and with no blocks reserved for root
         self._mount()
         folder.chmod(0o755)  # servers may run as another user
 
     def _mount(self) -> None:
-        run_setup_command(["mount", "-o", "loop", self._image, self.folder])
+        run_tool(["mount", "-o", "loop", self._image, self.folder])
 
     def sync(self) -> None:
-        run_setup_command(["sync", "-f", self.folder])
+        run_tool(["sync", "-f", self.folder])
 
     def lose_power(self) -> None:
         """Discard unsynced writes and remount. The servers must already be dead."""
@@ -166,7 +167,7 @@ def private_disk(folder: Path) -> Iterator[Disk]:
         ) from error
     try:
         # Otherwise new mounts could propagate back to the original namespace.
-        run_setup_command(["mount", "--make-rprivate", "/"])
+        run_tool(["mount", "--make-rprivate", "/"])
         (folder / "data").mkdir()
         disk = Disk(folder / "disk", folder / "data")
         try:

@@ -55,12 +55,15 @@ class NodeCommands:
         self._owner = os.getpid()
 
     def run(
-        self, words: Sequence[str], create: Callable[[list[str]], Command], user: int
+        self, words: Sequence[str], create: Callable[[list[str]], Command], user: int, temporary: str
     ) -> CommandResult | Unfinished:
-        """Run a command to its end. `create` describes it, and `user` is the id of its user, or -1."""
+        """Run a command to its end. `create` describes it, and `user` is the id of its user, or -1.
+
+        `temporary` is a folder in which it may write.
+        """
         if os.getpid() != self._owner:
             raise DscheckError("no fault would reach the commands of another process: remove `--processes`")
-        with TemporaryDirectory(prefix="dscheck-") as folder:
+        with TemporaryDirectory(prefix="dscheck-", dir=temporary) as folder:
             os.chown(folder, user, -1)
             command = create(["/bin/sh", "-c", _REDIRECT, folder, *words])
             with self._starting() as end_start:

@@ -1,13 +1,11 @@
 """Starting, signalling and stopping server processes. None outlives dscheck, however it exits.
 
-A `Server` does not run its command as a child of dscheck, but below the script `supervisor`, which has their
-protocol. The other functions are what systems need to start a server.
+A `Server` runs its command in a sandbox of `common/launching`. The other functions are what systems need to
+start a server.
 """
 
 from __future__ import annotations
 
-import ctypes
-import json
 import os
 import re
 import shlex
@@ -16,28 +14,31 @@ import signal
 import subprocess
 import sys
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
 from pathlib import Path
-from select import select
 from shutil import which
 from tempfile import NamedTemporaryFile, gettempdir
-from typing import IO, Any, Final, Self, cast
+from typing import Any, Final, Self, cast
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first
+from dscheck.common.launching.access import Access, get_access, work_folders
+from dscheck.common.launching.confinement import is_within
+from dscheck.common.launching.denials import explain_denied_write
+from dscheck.common.launching.sandbox import Sandbox, Started
+from dscheck.common.launching.supervisor import children, descendants, parent_of
 from dscheck.common.option_names import format_option
-from dscheck.recording import supervisor
 from dscheck.recording.assertion_files import OUTPUT_VARIABLE, current_files
 from dscheck.recording.log_errors import find_error_line, quote_fatal_error
-from dscheck.recording.network.host_names import use_hosts_file, write_hosts_file
+from dscheck.recording.network.host_names import HOSTS_FILE, write_hosts_file
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.node_commands import CommandResult, NodeCommands, Unfinished
 from dscheck.recording.role_process import RoleOptions, remove_exits
 from dscheck.recording.runtime import get_runtime, monotonic, sleep
-from dscheck.recording.supervisor import children as children
-from dscheck.recording.supervisor import descendants
-from dscheck.recording.supervisor import parent_of as parent_of
 
 with suppress(ImportError):  # Windows lacks it
     import pwd
@@ -78,6 +79,9 @@ class Server:
 
         command = ["./server", "--listen", f"{host.address}:{port}"]
         self.servers.append(Server(command, self.folder / "node-1.log", host=host))
+
+    It inherits few variables, and writes only in the system's folder and in private views of others, which
+    last from one start to the next; see `dscheck guide isolation`.
     """
 
     def __init__(
@@ -99,9 +103,10 @@ class Server:
             settings: Additional environment variables.
         """
         self._command, self._log = [str(part) for part in command], log
-        self._user = pwd.getpwnam(user) if user and build_user_options(user) else None
+        self._user = find_user(user)
         self._host = host or Host()
         self._settings = {name: str(value) for name, value in (settings or {}).items()}
+        self._sandbox = _create_sandbox(log)
         self._supervisor: subprocess.Popen[bytes] | None = None
         self._pid = 0
         """The id of the process that runs the command, and of the process group that it leads; 0 at first."""
@@ -137,8 +142,9 @@ class Server:
                 self.kill()
         is_done = self._has_completed and self._command == self._launched_command
         try:
-            with nullcontext() if is_done else self._launch():
-                self._should_run, self._start_failure = True, ""
+            if not is_done:
+                self._launch().detach()
+            self._should_run, self._start_failure = True, ""
             self._node_commands.admit()
         except OSError as error:
             if _in_step.get():  # there it would be taken for a failed request
@@ -155,19 +161,22 @@ class Server:
 
     def run(self, seconds: float) -> int | None:
         """Run the command to completion. Return its exit status, or None if it was killed after `seconds`."""
-        return self._run_to_end(lambda: None, seconds)
+        with closing(self._sandbox):
+            return self._run_to_end(lambda: None, seconds)
 
     def _run_to_end(self, on_start: Callable[[], None], seconds: float | None = None) -> int | None:
-        with self._launch() as reports:
+        program, status = self._launch(), None
+        try:
             on_start()
-            if select([reports], [], [], seconds)[0] and (line := reports.readline()):
-                assert self._supervisor is not None
-                # The supervisor may stay alive as long as a daemon that the command started, so it is
-                # reaped in the background.
-                threading.Thread(target=self._supervisor.wait, daemon=True).start()
-                return int(json.loads(line)["status"])
-        self.kill()
-        return None
+            with suppress(ChildProcessError):  # a fault has killed it
+                status = program.wait(seconds)
+        finally:
+            program.detach()
+            if status is None:
+                self.kill()
+        # The supervisor may live as long as a daemon that the command started, so a thread reaps it.
+        threading.Thread(target=program.supervisor.wait, daemon=True).start()
+        return status
 
     def _run_on_node(self, words: Sequence[str]) -> CommandResult | Unfinished:
         """Run a further command on its host, with its user and its environment. Its faults reach that too."""
@@ -176,55 +185,34 @@ class Server:
             settings = {OUTPUT_VARIABLE: self._assertions_link} if self._assertions_link else {}
             user = self._user and self._user.pw_name
             server = Server(command, self._log, user, self._host, settings | self._settings)
-            server._hosts_file = self._hosts_file
+            server._hosts_file, server._sandbox = self._hosts_file, self._sandbox
             return server
 
-        result = self._node_commands.run(words, create, self._user.pw_uid if self._user else -1)
+        user_id = self._user.pw_uid if self._user else -1
+        result = self._node_commands.run(words, create, user_id, self._sandbox.temporary)
         if isinstance(result, CommandResult) and result.error_output:
             with suppress(OSError), self._log.open("ab") as log:  # its disk may just have lost power
                 log.write(result.error_output)
         return result
 
-    def _enter_host(self) -> None:
-        self._host.enter()
-        if self._hosts_file:
-            use_hosts_file(self._hosts_file)
-
-    @contextmanager
-    def _launch(self) -> Iterator[IO[bytes]]:
-        """Start the supervisor and the command; yield the pipe with the supervisor's further reports."""
+    def _launch(self) -> Started:
         clock = self._host.clock.environment if self._host.clock else {}
-        options: dict[str, Any] = {"env": {**os.environ, **clock, **self._settings}}
+        variables = {**clock, **self._settings}
         if (files := current_files.get()) and OUTPUT_VARIABLE not in self._settings:
             user = self._user.pw_uid if self._user else -1
-            options["env"][OUTPUT_VARIABLE] = self._assertions_link = str(files.create(self._log.stem, user))
-        if self._user is not None:
-            options |= {"user": self._user.pw_uid, "group": self._user.pw_gid, "extra_groups": []}
+            variables[OUTPUT_VARIABLE] = self._assertions_link = str(files.create(self._log.stem, user))
         self._launched_command = self._command
-        request = {"command": self._command, "options": options, "parent": os.getpid()}
         with self._log.open("ab") as log:
-            self._supervisor = process = subprocess.Popen(
-                [sys.executable, "-I", "-S", supervisor.__file__],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                bufsize=0,
-                start_new_session=True,
-                preexec_fn=self._enter_host,
+            program = self._sandbox.start(
+                self._command,
+                variables,
+                log=log,
+                user=self._user,
+                enter_network=self._host.enter if self._host.has_own_network else None,
+                bound_files={HOSTS_FILE: str(self._hosts_file)} if self._hosts_file else {},
             )
-        assert process.stdin is not None
-        assert process.stdout is not None
-        try:
-            with process.stdin, process.stdout:
-                process.stdin.write(json.dumps(request).encode() + b"\n")
-                started = json.loads(process.stdout.readline() or '{"error": ["its supervisor has ended"]}')
-                if "error" in started:
-                    raise OSError(*started["error"])
-                self._pid = started["pid"]
-                yield process.stdout
-        except BaseException:
-            self.kill()
-            raise
+        self._supervisor, self._pid = program.supervisor, program.pid
+        return program
 
     def wait_until(self, is_ready: Callable[[], bool], goal: str = "it to respond") -> None:
         """Wait until `is_ready()`, which `goal` describes.
@@ -243,13 +231,20 @@ class Server:
             self.kill()
         name = Path(self._command[0]).name
         log = remove_exits(self.read_log()) if self._role_options.restarts else self.read_log()
+        denial = self._describe_denied_write()
         if not has_ended:
             advice = f"to wait longer, use {format_option('start_timeout', 'T')}"
-            raise NotReadyError(f"{name} {problem}", find_error_line(log, last=True), advice)
+            raise NotReadyError(f"{name} {problem}", find_error_line(log, last=True), denial or advice)
+        if denial:
+            raise DscheckError(f"{name} {problem}: {denial}")
         first, quote = find_error_line(log), quote_fatal_error(log)
         if first not in quote:  # the last error may only say that it exits
             quote += f" (its first error: {first})"
         raise DscheckError(f"{name} {problem}: {quote}")
+
+    def _describe_denied_write(self) -> str:
+        line = self._sandbox.find_denied_write(self.read_log()) if self._log.is_file() else ""
+        return line and explain_denied_write(self._log.stem, line)
 
     def _wait_for_completion(self, goal: str) -> None:
         """Wait until the command of a role that `ends` has succeeded."""
@@ -363,6 +358,38 @@ class Server:
                 self._host.clock.clean_up_after(self._pid)
 
 
+def _create_sandbox(log: Path) -> Sandbox:
+    """Return one that ends with the system's folder. Without one, a temporary folder of the log stands in."""
+    folder, access = os.path.realpath(log.parent), get_access()
+    parent = next((one for one in work_folders if is_within(folder, one)), None)
+    temporary = os.path.realpath(gettempdir())
+    is_scratch = folder != temporary and is_within(folder, temporary)
+    if not parent and is_scratch and not (is_within(folder, os.getcwd()) or is_within(os.getcwd(), folder)):
+        access += Access(writable=(folder,))
+    return Sandbox(access, parent=parent)
+
+
+def create_tool(command: Sequence[str | Path], log: Path) -> Server:
+    """Return a `Server` for one of dscheck's own tools, such as `mount`, which must not be confined."""
+    tool = Server(command, log)
+    tool._sandbox = Sandbox(is_tool=True)
+    return tool
+
+
+def describe_denied_writes(servers: Sequence[Server]) -> list[str]:
+    """Return a sentence for each server whose log shows a write that its sandbox has denied."""
+    return list(dict.fromkeys(filter(None, map(Server._describe_denied_write, servers))))
+
+
+def describe_private_files(servers: Sequence[Server]) -> list[str]:
+    """Name the project's files that several servers have changed. Outside a test, they would share those."""
+    writers = Counter(name for server in servers for name in server._sandbox.list_changed_files())
+    if names := sorted(name for name, count in writers.items() if count > 1):
+        option = format_option("writable")
+        return [f"each node has its own version of {join_first(names)} (to share the real one, use {option})"]
+    return []
+
+
 def split_command(command: str | Sequence[object]) -> list[str]:
     """Return the words of a command. A text is split as by a shell."""
     return shlex.split(command) if isinstance(command, str) else [str(word) for word in command]
@@ -400,6 +427,11 @@ def wait_until(condition: Callable[[], bool], seconds: float, pause: float = _PO
             return False
         sleep(pause)
     return True
+
+
+def find_user(name: str | None) -> pwd.struct_passwd | None:
+    """Return the user as which a program runs; None unless dscheck runs as root."""
+    return pwd.getpwnam(name) if name and os.geteuid() == 0 else None
 
 
 def build_user_options(name: str | None) -> dict[str, Any]:
@@ -476,24 +508,28 @@ def build_java_command(*jars: Path) -> list[str | Path]:
 
 
 def run_setup_command(command: Sequence[str | Path], user: str | None = None) -> None:
-    """Run a command such as `initdb` to completion. Raises DscheckError if it fails or times out."""
-    command = split_command(command)
+    """Run a command such as `initdb` to completion. Raises DscheckError if it fails or times out.
+
+    Only what it writes in the system's folder outlasts it.
+    """
+    _require_success(split_command(command), partial(Server, user=user))
+
+
+def run_tool(command: Sequence[str | Path]) -> None:
+    """Run a command as `run_setup_command` does, but as a tool; see `create_tool`."""
+    _require_success(split_command(command), create_tool)
+
+
+def _require_success(command: Sequence[str], create: Callable[[Sequence[str], Path], Server]) -> None:
     name = Path(command[0]).name
     with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
-        status = Server(command, Path(log.name), user).run(get_start_timeout())
+        status = create(command, Path(log.name)).run(get_start_timeout())
         if status is None:
             raise DscheckError(f"{name} did not finish within {get_start_timeout():.0f} s")
         if status:
             raise DscheckError(
                 f"{name} failed: {find_error_line(log.read().decode('utf-8', errors='replace'))}"
             )
-
-
-def call_libc(name: str, *arguments: int) -> None:
-    """Call a function of Linux's libc. Raises OSError."""
-    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments):
-        number = ctypes.get_errno()
-        raise OSError(number, f"{name}: {os.strerror(number)}")
 
 
 def find_free_port() -> int:

@@ -15,11 +15,11 @@ from textwrap import dedent, indent
 import pytest
 
 from dscheck import DscheckError, simulate_system
+from dscheck.common.launching.supervisor import parent_of
 from dscheck.common.limits import Budget, Limits
 from dscheck.harness.plan import SECOND, CallStep, Plan
 from dscheck.recording import Application, NoEffect, Role
 from dscheck.recording.processes import wait_until
-from dscheck.recording.supervisor import parent_of
 from dscheck.simulation.search.trial import open_runner
 from support.command import dscheck
 

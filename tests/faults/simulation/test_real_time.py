@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.supervisor import parent_of
 from dscheck.harness.plan import MILLISECOND, SECOND, FaultStep, Plan
 from dscheck.recording.processes import wait_until
-from dscheck.recording.supervisor import parent_of
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
 from dscheck.simulation.run import Run, execute

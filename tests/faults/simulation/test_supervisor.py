@@ -14,7 +14,7 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import CallStep, FaultStep, Plan
-from dscheck.simulation.machines import launcher
+from dscheck.simulation.machines import launcher, supervised
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
@@ -409,21 +409,21 @@ def test_nothing_outlives_a_killed_dscheck(tmp_path, isolate):
 
 
 AS_NOBODY = """
-import ctypes, os, runpy, sys, array, tempfile
-launcher = runpy.run_path({!r})
-engine = launcher["_load_engine"](sys.argv[1])
+import ctypes, os, sys, array, tempfile
+from dscheck.simulation.machines import launcher
+engine = launcher._load_engine(sys.argv[1])
 os.setgid(65534); os.setuid(65534)
 ctypes.CDLL(None).prctl(4, 1)  # PR_SET_DUMPABLE, as in a process that this user started
-launcher["_launch_machines"](engine)
+launcher._launch_machines(engine)
 """
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="all other tests already run without privileges")
 @pytest.mark.parametrize("isolate", [True, False])
-def test_root_is_not_needed(boot, tmp_path, monkeypatch, isolate):
-    (tmp_path / "as_nobody.py").write_text(AS_NOBODY.format(launcher.__file__))
-    monkeypatch.setattr(launcher, "__file__", str(tmp_path / "as_nobody.py"))
+def test_root_is_not_needed(boot, monkeypatch, isolate):
+    command = [sys.executable, "-c", AS_NOBODY]
+    monkeypatch.setattr(supervised, "build_script_command", lambda _, engine: [*command, engine])
     machine = boot(["sh", "-c", "id -u > data; sleep 1000; cat data"], isolate=isolate)
     assert finish(machine) == "65534"
     assert machine.lose_power(9)  # with this seed, nothing unsynced survives

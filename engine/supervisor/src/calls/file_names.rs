@@ -98,8 +98,7 @@ impl Supervisor {
             _ => self.resolve_for_notice(call, &[name]),
         };
         let is_folder = matches!(call.number, Sysno::mkdir | Sysno::mkdirat);
-        let result =
-            if is_folder { self.execute_with_path(call, name.address)? } else { self.execute(call)? };
+        let result = if is_folder { self.execute_with_path(call, name)? } else { self.execute(call)? };
         if result >= 0 {
             match path.filter(|path| exists(path)) {
                 Some(path) => self.disk.record(Change::Creation(path)),

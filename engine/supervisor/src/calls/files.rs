@@ -49,7 +49,7 @@ impl Supervisor {
         if flags & libc::O_TRUNC != 0 {
             self.track_before_truncation(&given_path);
         }
-        let descriptor = self.execute_with_path(call, name.address)?;
+        let descriptor = self.execute_with_path(call, name)?;
         let Ok(file) = self.threads[call.thread].duplicate(descriptor as u64) else {
             return Ok(Action::Done);
         };
@@ -196,12 +196,18 @@ impl Supervisor {
         self.execute(&call.with_argument(2, call.scratch_address())).map(Action::Return)
     }
 
-    /// Executes a call that writes to the path at this address. For an isolated node, everything outside its
-    /// own folders is read-only, so `EROFS` shows an attempt to write there.
-    pub(super) fn execute_with_path(&mut self, call: &Call, path: u64) -> io::Result<i64> {
+    /// Executes a call that writes to this name, and notes if that is denied outside the node's own folders.
+    ///
+    /// For an isolated node, the error is then `EROFS`. For any other, it is Landlock's `EACCES`.
+    pub(super) fn execute_with_path(&mut self, call: &Call, name: Name) -> io::Result<i64> {
         let result = self.execute(call)?;
-        if result == -i64::from(libc::EROFS) {
-            self.note_outside_file(&call.thread.read_path(path));
+        let is_outside = || {
+            let path = name.read(call).canonicalize().ok().or_else(|| name.resolve(call));
+            path.is_some_and(|path| !self.disk.contains(&path))
+        };
+        let is_denied = !self.is_isolated && result == -i64::from(libc::EACCES) && is_outside();
+        if is_denied || result == -i64::from(libc::EROFS) {
+            self.note_outside_file(&call.thread.read_path(name.address));
         }
         Ok(result)
     }

@@ -11,6 +11,7 @@
     checkpoints.py        the command line that `resume` repeats
     violations.py         `--violation` of `replay` and `step`
     saved_plan.py         `record --plan`
+    programs.py           `--env` and `--writable`
     server_settings.py    `record --setting`
 
 A *flag* is one spelling of an option, such as `--nodes`; click keeps them in `opts`, and their negations in

@@ -3,7 +3,8 @@
 In reading order:
 
     access       the variables and paths that a test grants, and the few variables that every program gets
-    sandbox      dscheck's side: starts a program, and explains a denied write
+    sandbox      dscheck's side: starts a program
+    denials      recognises a denied write in its log
     scripts      starts one of dscheck's own modules in a bare interpreter
     supervisor   the parent of one program, which confines it, and kills it once dscheck is gone
     confinement  the namespaces, overlays and Landlock rules that protect files

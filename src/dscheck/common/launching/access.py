@@ -22,7 +22,7 @@ from dscheck.common.redaction import register_passed
 
 Variables = Mapping[str, object] | Iterable[str]
 """`NAME=VALUE` sets a variable, and `NAME` passes dscheck's own. In a mapping, the value None does that."""
-Paths = Iterable[str | os.PathLike[str]]
+Paths = Iterable[str | os.PathLike[str]] | os.PathLike[str]
 
 ENV: Final = Option(
     "Programs",
@@ -85,7 +85,7 @@ def _parse_variables(env: Variables) -> dict[str, str]:
     if isinstance(env, Mapping):
         given = dict(env)
     else:
-        entries = list(env) if isinstance(env, Iterable) and not isinstance(env, str) else [None]
+        entries = list(env) if isinstance(env, Iterable) and not isinstance(env, str) else [env]
         if not all(isinstance(entry, str) for entry in entries):
             raise DscheckError('env= must be a dict, or a list such as ["API_KEY", "MODE=fast"]')
         parts = (str(entry).partition("=") for entry in entries)
@@ -139,6 +139,13 @@ def is_confinement_off() -> bool:
     if value not in ("", "0", "1"):
         raise DscheckError(f"{UNCONFINED_VARIABLE} is {value!r:.80}: set it to 1 or 0")
     return value == "1"
+
+
+def explain_unconfined(reason: str) -> str:
+    return (
+        f"cannot keep the program under test from changing your files ({reason}). That needs Linux with user "
+        f"namespaces or Landlock. To run it anyway, with all your rights, set {UNCONFINED_VARIABLE}=1"
+    )
 
 
 _current: Final = ContextVar[Access]("access")

@@ -18,6 +18,8 @@ class Host:
     """The place where a node runs. By default, all nodes share this machine's loopback interface."""
 
     address = "127.0.0.1"
+    has_own_network = False
+    """Whether it is a network namespace, which no other computer reaches."""
     clock: Clock | None = None
     """The host's fake clock, if the run has clock faults."""
 

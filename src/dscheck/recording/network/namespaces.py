@@ -23,10 +23,10 @@ from contextlib import suppress
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.linux import call_libc
 from dscheck.recording.network import switch
 from dscheck.recording.network.faulty import FaultyNetwork
 from dscheck.recording.network.hosts import Host
-from dscheck.recording.processes import call_libc
 
 with suppress(ImportError):  # Windows lacks it
     import fcntl
@@ -46,6 +46,8 @@ _IFF_UP: Final = 1
 
 
 class NamespaceHost(Host):
+    has_own_network = True
+
     def __init__(self, number: int) -> None:
         """Raises OSError if creating a namespace is not permitted."""
         self.address = f"10.0.0.{number}"

@@ -224,8 +224,6 @@ class Application(LibrarySystem):
         expanded = expand_port(command, port)
         if expanded != command:
             self._named_ports.add((node, CLIENT_PORT))
-        elif PORT_VARIABLE in os.environ and not get_runtime().is_simulated:  # a real node inherits it
-            return command
         elif mentions_port(command) or (node.role in self._called_roles and tuple(command) != IDLE_COMMAND):
             self._possible_listeners.add(node)
         variables[PORT_VARIABLE] = port

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,7 +20,8 @@ from shutil import which
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.processes import build_user_options, find_program, is_service_wrapper
+from dscheck.common.launching.sandbox import capture_output
+from dscheck.recording.processes import find_program, find_user, is_service_wrapper
 from dscheck.recording.runtime import get_runtime
 
 _VERSION_TIMEOUT_SECONDS: Final = 20.0
@@ -116,15 +116,9 @@ def read_output(program: Path, *arguments: str, user: str | None = None) -> str:
 
     `user` is the account of the operating system under which to run it, if not the current one.
     """
-    with suppress(OSError, subprocess.TimeoutExpired):
-        output = subprocess.run(
-            [program, *arguments],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=_VERSION_TIMEOUT_SECONDS,
-            **build_user_options(user),
-        ).stdout
-        return os.fsdecode(output)
+    with suppress(OSError):
+        command = [str(program), *arguments]
+        return os.fsdecode(capture_output(command, _VERSION_TIMEOUT_SECONDS, find_user(user)))
     return ""
 
 

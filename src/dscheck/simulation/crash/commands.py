@@ -19,11 +19,11 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.launching.access import get_access, inherit_variables
 from dscheck.simulation.machines.program import Program
 
 CACHE_FOLDER: Final = "/tmp/dscheck-cache"
 """It is outside the home folder, so that caches are no part of a state."""
-_SET_BY_MACHINE: Final = ("TMPDIR", "HOME")
 _SHELL: Final = "/bin/sh"
 _SHELLS: Final = ("sh", "bash", "dash", "zsh")
 _SHELL_WORD: Final = re.compile(
@@ -62,10 +62,9 @@ class CommandResolver:
 
     def _build(self, script: str, arguments: Sequence[str], *, runs_module: bool) -> Program:
         # A machine shows those entries of the real /tmp that its environment names, such as these two.
-        environment = dict(os.environ, PWD=str(self._folder), OLDPWD=os.getcwd())
+        environment = inherit_variables() | {"PWD": str(self._folder), "OLDPWD": os.getcwd()}
         environment |= {"XDG_CACHE_HOME": CACHE_FOLDER, "PYTHONDONTWRITEBYTECODE": "1"}
-        for name in _SET_BY_MACHINE:
-            environment.pop(name, None)
+        environment |= get_access().variables
         if runs_module:  # `python -m` looks for it in the working directory
             paths = [*environment.get("PYTHONPATH", "").split(os.pathsep), os.getcwd()]
             environment["PYTHONPATH"] = os.pathsep.join(filter(None, paths))

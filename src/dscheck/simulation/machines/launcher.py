@@ -4,8 +4,8 @@
                          └─ supervisor ── the program of n1
 
 Forking the launcher costs a tenth of starting an interpreter, and unlike dscheck's own process it has no
-threads. It runs as `python -I -S launcher.py ENGINE`, and loads nothing of dscheck but the engine. dscheck
-also imports this file, for the definitions that both sides share.
+threads. It runs in a bare interpreter, with the engine's path as its argument, and loads little else of
+dscheck. dscheck also imports this file, for the definitions that both sides share.
 
 Its standard input is a Unix socket, over which it receives one connection per machine. On each connection:
 
@@ -19,7 +19,8 @@ Its standard input is a Unix socket, over which it receives one connection per m
 Every process here ends when its socket is closed.
 
 An isolated machine runs in Linux namespaces of its own, where folders such as /tmp are private and empty. The
-entries of the real folders that the program needs, such as /tmp/raft, are mounted into them.
+entries of the real folders that the program needs, such as /tmp/raft, are mounted into them. Any other
+machine is confined to its own folder by Landlock.
 
 Each program is started anew, which for an interpreter is most of a run's cost. Forking one that has already
 started would be faster. But the copy would keep the times and random bytes that the original had read, so ids
@@ -51,15 +52,15 @@ from tempfile import NamedTemporaryFile, TemporaryDirectory
 from types import ModuleType
 from typing import Any, Final
 
+from dscheck.common.launching.confinement import deny_other_writes, mount_writable, open_handles
+from dscheck.common.launching.copies import HOME, HOST_HOME, create_home, leads_into
+
 with suppress(ImportError):  # Windows lacks it
     import resource
 
 WORKING_FOLDER: Final = "dscheck-node"
 PROJECT_FOLDER: Final = "dscheck-project"
 _HOST_PROJECT: Final = "dscheck-host-project"
-_HOME: Final = "dscheck-home"
-_HOST_HOME: Final = "dscheck-host-home"
-_XDG_FOLDERS: Final = (".cache", ".config", ".local", ".local/share", ".local/state")
 _OPAQUE: Final = "user.overlay.opaque"
 """This attribute marks a folder of an overlay's upper layer that hides the lower one of its name."""
 _MAX_SETTINGS_BYTES: Final = 1 << 16
@@ -70,6 +71,9 @@ START_SECONDS: Final = 1_893_456_000
 _MAX_ENTRIES: Final = 200
 _MAX_FILE_BYTES: Final = 1 << 20
 _MAX_TOTAL_BYTES: Final = 4 << 20
+
+_bytecode_folder = -1
+"""A descriptor of the cache of `_provide_bytecode`, by which it stays writable in all namespaces."""
 
 
 class Connection:
@@ -186,7 +190,7 @@ class CrashFolders:
         self._engine, self._supervisor, self._homes = engine, supervisor, homes
         self._memory = os.getcwd()
         self._upper = WatchedFolder(f"{self._memory}/upper")
-        self._home = WatchedFolder(f"{homes}/{_HOME}")
+        self._home = WatchedFolder(f"{homes}/{HOME}")
         self._capacity = 0
 
     def mount_folder(self, path: str, capacity: int, lower_file: str | None) -> None:
@@ -229,7 +233,7 @@ class CrashFolders:
         """Create the home folder, and return its path."""
         home = create_home(self._homes, real_home, shared=os.getcwd())
         for name in os.listdir(home):
-            if name.startswith(".") and not _leads_into(f"{home}/{name}", os.getcwd()):
+            if name.startswith(".") and not leads_into(f"{home}/{name}", os.getcwd()):
                 _copy_settings(f"{home}/{name}")
         self._home.refresh()
         _write_changes(home, changes)
@@ -341,29 +345,6 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
         os.utime(path, (START_SECONDS, START_SECONDS))
         if owner:
             _change_owner(path, owner)
-
-
-def create_home(parent: str, real_home: str, shared: str | None = None) -> str:
-    """Create a node's home folder, with links to the entries of the user's, and return its path.
-
-    The supervisor replaces a link by a copy before the node changes it; see its `calls/home.rs`. Links into
-    the folder `shared` stay.
-    """
-    home, original = f"{parent}/{_HOME}", f"{parent}/{_HOST_HOME}"
-    os.symlink(real_home, original)
-    folders = [name for name in _XDG_FOLDERS if not (shared and _leads_into(f"{original}/{name}", shared))]
-    for folder in ("", *folders):
-        os.mkdir(f"{home}/{folder}")
-        os.chmod(f"{home}/{folder}", 0o777)  # a server may run as another user
-        with suppress(OSError):
-            for name in sorted(os.listdir(f"{original}/{folder}")):
-                if (entry := os.path.join(folder, name)) not in folders:
-                    os.symlink(f"{original}/{entry}", f"{home}/{entry}")
-    return home
-
-
-def _leads_into(path: str, folder: str) -> bool:
-    return os.path.commonpath([os.path.realpath(path), folder]) == folder
 
 
 def create_project(parent: str, real_project: str) -> str:
@@ -482,19 +463,21 @@ def _run_machine(engine: ModuleType, stream: socket.socket) -> None:
 
     `cores` are the processors that it may use. `folders` are the node's writable folders, and `visible` the
     entries to mount into them. A machine that is not isolated gets a new folder inside the first instead.
-    `aliases` has a second path for some folders.
+    `aliases` has a second path for some folders. `writable` has the user's paths that it may change, and is
+    None if it need not be confined.
     """
     connection = Connection(stream)
-    cores, is_isolated, folders, visible, aliases = marshal.loads(connection.receive())
+    cores, is_isolated, folders, visible, aliases, writable = marshal.loads(connection.receive())
     try:
         os.sched_setaffinity(0, cores)
         if is_isolated:
             engine.enter_namespaces()
             # Only a child enters the new namespace of process ids.
-            os.waitpid(_fork(_supervise, engine, connection, True, folders, visible, aliases), 0)
+            os.waitpid(_fork(_supervise, engine, connection, True, folders, visible, aliases, writable), 0)
         else:
             with TemporaryDirectory(prefix="dscheck-", dir=folders[0], ignore_cleanup_errors=True) as folder:
-                _supervise(engine, connection, False, [folder], [], {})
+                # A confined process could not remove the folder.
+                os.waitpid(_fork(_supervise, engine, connection, False, [folder], [], {}, writable), 0)
     except OSError as error:
         connection.reply_with_error(error)
 
@@ -506,11 +489,16 @@ def _supervise(
     folders: list[str],
     visible: list[str],
     aliases: dict[str, str],
+    writable: list[str] | None,
 ) -> None:
     """Reply with the node's folder, and then serve requests until the connection ends or one fails."""
     try:
         if is_isolated:
-            engine.set_up_namespaces(folders, visible)
+            with open_handles(writable or ()) as handles:
+                engine.set_up_namespaces(folders, visible)
+                mount_writable(handles)
+        elif writable is not None:
+            deny_other_writes([*folders, *writable, "/proc", f"/proc/self/fd/{_bytecode_folder}"])
         if aliases:
             engine.mount_aliases(list(aliases.items()))
         os.chdir(folders[0])
@@ -522,7 +510,7 @@ def _supervise(
         # On a file system of its own, the home's links do not shift the inode numbers of the node's data.
         homes = folders[1] if len(folders) > 1 else folders[0]
         crash_folders = CrashFolders(engine, supervisor, homes)
-        unsaved = [*visible, *aliases.values(), f"{homes}/{_HOME}", f"{homes}/{_HOST_HOME}"]
+        unsaved = [*visible, *(writable or ()), *aliases.values(), f"{homes}/{HOME}", f"{homes}/{HOST_HOME}"]
         project = f"{folders[0]}/{PROJECT_FOLDER}"
         unsaved += [project, f"{folders[0]}/{_HOST_PROJECT}"]
         connection.reply(folders[0])
@@ -569,8 +557,9 @@ def _set_limits() -> None:
         resource.setrlimit(kind, (wanted if hard == resource.RLIM_INFINITY else min(wanted, hard), hard))
 
 
-if __name__ == "__main__":
+def main() -> None:
+    global _bytecode_folder
     _set_limits()
-    with TemporaryDirectory(prefix="dscheck-") as _path:
-        _bytecode_folder = os.open(_path, os.O_RDONLY)  # it stays writable in the machines' namespaces
+    with TemporaryDirectory(prefix="dscheck-") as path:
+        _bytecode_folder = os.open(path, os.O_RDONLY)
         _launch_machines(_load_engine(sys.argv[1]))

@@ -12,11 +12,14 @@ All times count from the start of the run.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, fields
 from types import MappingProxyType
 from typing import ClassVar, Final, NamedTuple
 
+from dscheck.common.formatting import join_first
+from dscheck.common.launching.access import get_access, is_confinement_off
+from dscheck.common.launching.confinement import is_within
 from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.restrictions import FailedCall
 
@@ -79,7 +82,10 @@ class Caveats:
     syncs: set[str] = field(default_factory=set)
     """The ways of syncing that are not modelled. After one, a power loss keeps all data of that machine."""
     outside_files: set[str] = field(default_factory=set)
-    """The paths outside its own folders that it tried to write. On an isolated machine that fails."""
+    """The paths outside its own folders that it tried to write. That fails, unless they are granted.
+
+    In real time, each is the line of its log that reports this.
+    """
     direct_accesses: set[str] = field(default_factory=set)
     """How the client program has used its own copies of the nodes' folders."""
     was_preempted: bool = False
@@ -190,7 +196,7 @@ class Host(ABC):
     is_virtual: ClassVar[bool]
     """Whether time is simulated. Otherwise a run must follow the real clock, and does not repeat."""
     is_isolated: bool = False
-    """Whether each machine has its own process ids, /tmp and network, and can write no other files."""
+    """Whether each machine has its own process ids, /tmp and network."""
     isolation_failure: FailedCall | None = None
     """The call because of which the machines are not isolated, if that is known."""
     layout_failure: FailedCall | None = None
@@ -201,6 +207,18 @@ class Host(ABC):
     """For each of these folders, the path at which the programs of new machines see it, if isolated."""
     tables: Mapping[str, str] = MappingProxyType({})
     """The tables of users, groups and host names that new machines get; see `fixed_files`."""
+
+    def __init__(self) -> None:
+        self.access = get_access()
+        """What the test grants to its programs."""
+
+    def describe_outside_files(self, paths: Collection[str]) -> str:
+        """Describe `Caveats.outside_files`."""
+        is_open = not self.is_isolated and is_confinement_off()
+        granted = (is_within(path, folder) for path in paths for folder in self.access.writable)
+        state = "shared between nodes and runs" if is_open or any(granted) else "read-only"
+        files = join_first(sorted(paths))
+        return f"the program tried to write {files}, but files outside its own folders are {state}"
 
     @abstractmethod
     def create_machine(self) -> Machine:

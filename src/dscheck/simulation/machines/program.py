@@ -19,14 +19,8 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import RUNTIME_VARIABLES, SEARCH_PATHS, inherit_variables
 
-_SEARCH_PATHS: Final = ("PATH", "LD_LIBRARY_PATH", "PYTHONPATH", "NODE_PATH", "CLASSPATH", "GEM_PATH")
-_INHERITED: Final = (*_SEARCH_PATHS, "JAVA_HOME", "GEM_HOME", "DOTNET_ROOT")
-"""The only variables that a node inherits from dscheck.
-
-The size of the environment decides the addresses on a program's stack, and its behaviour may depend on those.
-With fewer variables, a run is more likely to repeat exactly from another shell.
-"""
 _INTERPRETER: Final = re.compile(r"(python|pypy|java|dotnet)[0-9.]*")
 _SCRIPTS: Final = (".js", ".mjs", ".cjs", ".ts", ".rb", ".clj")
 
@@ -46,9 +40,9 @@ class Program:
         """
         if not command:
             raise DscheckError("the node's command is missing; write it last, as in `-- ./node`")
-        environment = {name: os.environ[name] for name in _INHERITED if name in os.environ}
+        environment = inherit_variables(RUNTIME_VARIABLES)
         environment |= {"LANG": "C.UTF-8", "TZ": "UTC", **(variables or {})}
-        for name in environment.keys() & _SEARCH_PATHS:
+        for name in environment.keys() & SEARCH_PATHS:
             environment[name] = _resolve_search_path(environment[name])
         words = [_find_executable(command[0], environment.get("PATH"))]
         for word in command[1:]:

@@ -1,40 +1,35 @@
 """Runs node programs as ordinary processes, on any POSIX system. Such runs do not repeat.
 
-This is the fallback where programs cannot be traced. A program here runs all the time, so a turn only writes
-its input and polls its output, once a millisecond. A pause is SIGSTOP.
+This is for systems that cannot trace programs. A program here runs all the time, so a turn only writes its
+input and polls its output, once a millisecond. A pause is SIGSTOP.
 
-In this file, the supervisor is not the engine's tracer, but `recording/supervisor.py`: a small parent process
-that starts the program, reports its exit, and kills it if dscheck dies.
-
-Polling makes the triggers of faults inexact. Each program has its own working folder and `TMPDIR`. The faults
-`clock`, `power` and `disk-error` are not injected, so a simulation that asks for them cannot pass.
+Polling makes the triggers of faults inexact. Each program has its own working folder, and a sandbox. The
+faults `clock`, `power` and `disk-error` are not injected, so a simulation that asks for them cannot pass.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 import subprocess
-import sys
+from collections.abc import Collection
 from contextlib import ExitStack, suppress
-from pathlib import Path
 from shutil import rmtree
-from tempfile import TemporaryDirectory, mkdtemp
+from tempfile import mkdtemp
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording import supervisor
-from dscheck.simulation.machines.launcher import create_home, read_files
+from dscheck.common.launching.sandbox import Sandbox, Started
+from dscheck.simulation.machines.launcher import read_files
 from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
-from dscheck.simulation.machines.program import Program, build_home_variables
+from dscheck.simulation.machines.program import Program
 
 _POLL_INTERVAL: Final = 1_000_000
 _READ_BYTES: Final = 2**20
-_REMOVE_AT_EOF: Final = 'read line; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }'
+_REMOVE_AT_EOF: Final = 'read line; rm -rf -- "$0" || { sleep 1; chmod -R u+rwX "$0"; rm -rf -- "$0"; }'
 """A shell script that removes the nodes' folder when its input ends, which happens if dscheck is killed.
 
-It tries twice, because the nodes may create files for a moment longer.
+It tries twice, because the nodes may create files for a moment longer, and overlays leave closed folders.
 """
 
 
@@ -42,6 +37,7 @@ class RealTimeHost(Host):
     is_virtual = False
 
     def __init__(self, program: Program) -> None:
+        super().__init__()
         self._program = program
         self._folder = mkdtemp(prefix="dscheck-nodes-")
         self._remover = subprocess.Popen(
@@ -53,7 +49,10 @@ class RealTimeHost(Host):
         )
 
     def create_machine(self) -> Machine:
-        return _RealTimeMachine(self._program, self._folder)
+        return _RealTimeMachine(self._program, Sandbox(self.access, parent=self._folder))
+
+    def describe_outside_files(self, paths: Collection[str]) -> str:
+        return f"the program tried to write outside its own folders, which is denied ({min(paths)})"
 
     def close(self) -> None:
         rmtree(self._folder, ignore_errors=True)
@@ -62,65 +61,42 @@ class RealTimeHost(Host):
 
 
 class _RealTimeMachine(Machine):
-    def __init__(self, program: Program, parent_folder: str) -> None:
+    def __init__(self, program: Program, sandbox: Sandbox) -> None:
         super().__init__()
-        self._program = program
-        self._folder = TemporaryDirectory(dir=parent_folder, ignore_cleanup_errors=True)
-        self._home = create_home(self._folder.name, os.path.expanduser("~"))
+        self._program, self._sandbox = program, sandbox
+        self._folders = {"data": sandbox.create_folder("data"), "tmp": sandbox.temporary}
         self._cleanup = ExitStack()
         """Closing it terminates the supervisor, and so the program, and closes the pipes."""
-        self._group: int | None = None
-        """The program's process group, while it runs."""
+        self._process: Started | None = None
+        """None unless the program runs."""
         self._unwritten = bytearray()
         """The input that did not fit into the pipe yet."""
-        self._input = self._output = self._log = self._reports = -1
-        """Our ends of the pipes: the program's three standard streams, and the supervisor's reports."""
+        self._input = self._output = self._log = -1
+        """Our ends of the pipes of the program's standard streams."""
 
     def start(self, seed: int) -> None:
         """The seed is unused, because nothing here is deterministic."""
-        data, temporary = Path(self._folder.name, "data"), Path(self._folder.name, "tmp")
-        data.mkdir(exist_ok=True)
-        temporary.mkdir(exist_ok=True)
         stdin, self._input = self._open_pipe()
         self._output, stdout = self._open_pipe()
         self._log, stderr = self._open_pipe()
-        home = build_home_variables(None if "HOME" in self._program.environment else self._home)
-        options = {
-            "cwd": str(data),
-            "env": {"TMPDIR": str(temporary), **home, **self._program.environment},
-            "stdin": stdin,
-            "stdout": stdout,
-        }
-        request = {
-            "command": self._program.command,
-            "options": options,
-            "parent": os.getpid(),
-            "folder": self._folder.name,
-        }
-        process = subprocess.Popen(
-            [sys.executable, "-I", "-S", supervisor.__file__],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=stderr,
-            bufsize=0,
-            # The supervisor holds our ends open too. Otherwise, if dscheck died, the program might see its
-            # pipes close and exit before the supervisor notices that death.
-            pass_fds=(stdin, stdout, self._input, self._output, self._log),
-            start_new_session=True,
-        )
-        self._cleanup.enter_context(process)
-        self._cleanup.callback(process.terminate)
-        assert process.stdin is not None
-        assert process.stdout is not None
-        process.stdin.write(json.dumps(request).encode() + b"\n")
-        report = json.loads(process.stdout.readline() or '{"error": [0, "its supervisor has ended", null]}')
-        if "error" in report:
-            _, reason, _ = report["error"]
-            raise DscheckError(
-                f"cannot execute {self._program.command[0]}: {reason}; if it is a script, check its #! line"
+        try:
+            self._process = self._sandbox.start(
+                self._program.command,
+                self._program.environment,
+                log=stderr,
+                stdin=stdin,
+                stdout=stdout,
+                # Otherwise, if dscheck died, the program might see its pipes close, and exit before its
+                # supervisor notices that death.
+                held=(self._input, self._output, self._log),
+                folder=self._folders["data"],
+                inherits=False,
             )
-        self._group, self._reports = report["pid"], process.stdout.fileno()
-        for descriptor in (self._input, self._output, self._log, self._reports):
+        except OSError as error:
+            problem = f"cannot execute {self._program.command[0]}: {error.strerror}"
+            raise DscheckError(f"{problem}; if it is a script, check its #! line") from None
+        self._cleanup.callback(self._process.kill)
+        for descriptor in (self._input, self._output, self._log):
             os.set_blocking(descriptor, False)
 
     def run(
@@ -137,14 +113,17 @@ class _RealTimeMachine(Machine):
         if self._unwritten:
             with suppress(BlockingIOError):
                 del self._unwritten[: os.write(self._input, self._unwritten)]
-        status = None
         # Read the exit status before the output. In the other order, the program could write and exit between
         # the two reads, and its last output would be missed.
-        if report := _read(self._reports):
-            status, self._group = json.loads(report)["status"], None
-        elif report is not None:  # the pipe was closed without a status
-            raise DscheckError("the supervisor of a node was killed by another process; run again")
+        try:
+            status = self._process.wait(0) if self._process else None
+        except ChildProcessError as error:
+            raise DscheckError(f"{error}; run again") from None
+        if status is not None:
+            self._process = None
         output, log = _read(self._output), _read(self._log)
+        if log and (line := self._sandbox.find_denied_write(log.decode(errors="replace"))):
+            self.caveats.outside_files.add(line)
         # All nodes are polled at the same times, so that the run sleeps less often.
         next_poll = (now // _POLL_INTERVAL + 1) * _POLL_INTERVAL
         return Turn(
@@ -152,12 +131,12 @@ class _RealTimeMachine(Machine):
         )
 
     def set_paused(self, is_paused: bool) -> None:
-        if self._group is not None:
+        if self._process is not None:
             with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter for a zombie
-                os.killpg(self._group, signal.SIGSTOP if is_paused else signal.SIGCONT)
+                os.killpg(self._process.pid, signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     def kill(self) -> None:
-        self._group = None
+        self._process = None
         self._unwritten.clear()
         self._cleanup.close()
 
@@ -166,13 +145,13 @@ class _RealTimeMachine(Machine):
 
     def read_files(self) -> dict[str, bytes]:
         self.kill()
-        files, unread = read_files({name: os.path.join(self._folder.name, name) for name in ("data", "tmp")})
+        files, unread = read_files(self._folders)
         self._note_unread_files(unread)
         return files
 
     def close(self) -> None:
         self.kill()
-        self._folder.cleanup()
+        self._sandbox.close()
 
     def _open_pipe(self) -> tuple[int, int]:
         ends = os.pipe()

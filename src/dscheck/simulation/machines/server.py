@@ -162,7 +162,7 @@ class ServerMachine(SupervisedMachine):
         )
 
     def _note_unread_files(self, reasons: Mapping[str, str]) -> None:
-        """Do nothing. The base class would warn of the files that it could not copy out of the machine.
+        """Do nothing. The base class would name the files that it could not copy out of the machine.
 
-        The files of most servers are too large for that, which is not worth a warning.
+        The files of most servers are too large for that, which is not worth a remark.
         """

@@ -13,7 +13,6 @@ import os
 import re
 import socket
 import subprocess
-import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict
@@ -24,6 +23,9 @@ from typing import Any, Final
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import explain_unconfined, is_confinement_off
+from dscheck.common.launching.confinement import find_landlock_version
+from dscheck.common.launching.scripts import build_script_command
 from dscheck.harness.relocation import replace_paths
 from dscheck.recording.network.host_names import HOSTS_FILE, HostNames, add_host_names
 from dscheck.simulation.machines import launcher
@@ -47,7 +49,7 @@ _CODE_PATTERNS: Final = (
 )
 """What a script may import from its own folder; see `_find_own_files`."""
 _NO_CACHES: Final = {"PYTHONDONTWRITEBYTECODE": "1"}
-"""For a machine that can write the host's files. A cache would make the first run differ from later ones."""
+"""For a machine without namespaces, which may be unconfined. A cache would make its first run differ."""
 _ABSOLUTE_PATH: Final = re.compile(r"""/[^\s:;,"'\0]+""")
 _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be out of memory or processes"
 
@@ -82,7 +84,8 @@ class SupervisorError(DscheckError):
 class SupervisedHost(Host):
     """Creates supervised machines, isolated if `isolate` is set and the kernel allows it.
 
-    Raises UnsupportedError if programs cannot be supervised at all.
+    Raises UnsupportedError if programs cannot be supervised at all, and DscheckError if they cannot be
+    confined.
     """
 
     is_virtual = True
@@ -90,12 +93,14 @@ class SupervisedHost(Host):
     def __init__(self, program: Program, *, isolate: bool = True) -> None:
         if not hasattr(_engine, "Supervisor"):
             raise UnsupportedError("the supervisor needs Linux on x86-64")
+        super().__init__()
+        self._is_confined = not is_confinement_off()
         self._program, self.tables = program, read_tables()
         self._machines: list[SupervisedMachine] = []
         self._control, launcher_end = socket.socketpair()
         with launcher_end:
             self._launcher = subprocess.Popen(
-                [sys.executable, "-I", "-S", launcher.__file__, _engine.__file__],
+                build_script_command(launcher.__name__, _engine.__file__),
                 stdin=launcher_end.fileno(),
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,  # Ctrl-C is for dscheck alone
@@ -104,11 +109,20 @@ class SupervisedHost(Host):
         problem = self._configure(is_isolated=isolate)
         if problem and isolate:
             self.isolation_failure = problem.failure
+            self._require_landlock(problem.reason)
             problem = self._configure(is_isolated=False)
         if problem:
             self.close()
             is_probe_missing = problem.failure is not None and problem.failure.call == "execve"
             raise UnsupportedError(str(problem) if is_probe_missing else problem.reason)
+
+    def _require_landlock(self, other_reason: str) -> None:
+        try:
+            if self._is_confined:
+                find_landlock_version()
+        except OSError as error:
+            self.close()
+            raise DscheckError(explain_unconfined(f"{other_reason}; {error.strerror}")) from None
 
     def _configure(self, *, is_isolated: bool) -> SupervisorError | None:
         """Choose the folders, and try to start a program with them. Return why that failed, if it did."""
@@ -163,7 +177,8 @@ class SupervisedHost(Host):
         with supervisor_end, suppress(OSError):  # if the launcher has ended, the first request reports that
             socket.send_fds(self._control, [b"."], [supervisor_end.fileno()])
         aliases = dict(self.aliases) if self.is_isolated else {}
-        configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases)
+        writable = list(self.access.writable) if self.is_isolated or self._is_confined else None
+        configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases, writable)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
         machine.aliases, machine.is_isolated = aliases, self.is_isolated
         machine.common_folder, machine.tables = self.working_folder, self.tables

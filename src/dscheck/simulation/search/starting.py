@@ -8,7 +8,9 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import plural, shorten
+from dscheck.common.formatting import join_first, plural, shorten
+from dscheck.common.launching.access import check_variables, check_words
+from dscheck.common.launching.denials import advise_on_writes
 from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable, remove_colours
 from dscheck.recording.log_errors import find_fatal_line
@@ -23,21 +25,14 @@ _CAUSE: Final = re.compile(
     r"|\w(Exception|Error)(:|$)"
 )
 """What a line says that names the cause of a crash."""
-_NOT_IN_ARGUMENTS: Final = re.compile(r"[\0\ud800-\udc7f\udd00-\udfff]")
-"""NUL and lone surrogates, except for U+DC80 to U+DCFF, by which Python represents bytes that are not UTF-8.
-"""
 
 
 def check_process_arguments(command: Sequence[str], variables: Mapping[str, str]) -> None:
     """Raise DscheckError unless the operating system can pass these to a process."""
     if not command:
         raise DscheckError("the node's command is empty")
-    for text in (*command, *variables, *variables.values()):
-        if not isinstance(text, str) or _NOT_IN_ARGUMENTS.search(text):
-            raise DscheckError(f"{text!r:.80} cannot be passed to a program: write a string without NUL")
-    for name in variables:
-        if not name or "=" in name:
-            raise DscheckError(f"{name!r:.80} is not the name of an environment variable")
+    check_words(command)
+    check_variables(variables)
 
 
 class FailedStart(NamedTuple):
@@ -70,9 +65,15 @@ def require_start(run: Run, name: str) -> None:
     failure, nodes = run.failure, run.settings.node_names
     has_begun = run.faults or any(message.sender in nodes for message in run.messages)
     if failure and failure.kind == "exit" and not has_begun:
+        outside = join_first(sorted(run.caveats.outside_files))
         raise StartError(
             f"the program cannot start: {failure.text}",
             *quote_log(run, failure.node),
+            *(
+                [f"It tried to write outside its own folders ({outside}): {advise_on_writes()}."]
+                if outside
+                else []
+            ),
             "Each node starts in an empty folder, with its own /tmp and few environment variables. "
             f"Name files by their paths, and set variables with {format_option('env')}.",
             "Instead of `go run`, `cargo run` or the like, build the program first, and name the result.",

@@ -28,9 +28,9 @@ from contextlib import contextmanager
 from functools import cache
 from itertools import count
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, Final, cast
 
+from dscheck.common.launching.access import create_work_folder
 from dscheck.harness.plan import to_nanoseconds
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server
@@ -86,8 +86,7 @@ class SimulatedRuntime(Runtime):
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
-        with TemporaryDirectory(dir=self._host.folder) as name:
-            folder = Path(name)
+        with create_work_folder(self._host.folder) as folder:
             self.folder = SystemFolder(folder, self._host.working_folder, self._system.setup_results)
             yield folder
 

@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any, Final, Protocol, cast
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import register_copied
+from dscheck.common.launching.sandbox import Sandbox
 from dscheck.common.option_names import format_option
 from dscheck.harness.plan import SECOND
 from dscheck.recording.assertion_files import OUTPUT_VARIABLE
@@ -142,7 +144,8 @@ class SimulatedServer(Server):
     def _resolve_program(self, command: Sequence[str], *, is_further: bool = False) -> Program:
         """Return a command and the environment as the machine gets them. A further one is an operation's."""
         world, folder = self._runtime.world, self._runtime.folder
-        real = Program.resolve(command, self._settings)
+        register_copied(self._settings)
+        real = Program.resolve(command, {**world.machine_host.access.variables, **self._settings})
         words = [real.command[0], *map(self._locate_argument, command[1:], real.command[1:])]
         variables = {name: folder.translate(value) for name, value in real.environment.items()}
         if world.settings.rules.reads_assertions:
@@ -172,6 +175,7 @@ class SimulatedServer(Server):
             self._runtime.refusals.refuse(LATE_COMMAND, is_bypass=True)
         with use_runtime(REAL):
             real = Server(self._command, self._log, self._user and self._user.pw_name, None, self._settings)
+            real._sandbox = Sandbox(self._runtime.world.machine_host.access)
             return self._runtime.folder.run_once(self._command, lambda: real.run(seconds))
 
     def wait_until(self, is_ready: Callable[[], bool], goal: str = "it to respond") -> None:

@@ -8,14 +8,15 @@ from __future__ import annotations
 import os
 import selectors
 import signal
-import subprocess
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from tempfile import TemporaryFile
 from time import monotonic
-from typing import IO, Final, cast
+from typing import IO, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.denials import explain_denied_write
+from dscheck.common.launching.sandbox import Sandbox
 
 MAX_LINE_BYTES: Final = 16 << 20
 _POLL_SECONDS: Final = 0.1
@@ -30,29 +31,27 @@ class ProcessEnded(Exception):  # noqa: N818 - it names an event
 
 
 class LineProcess:
-    """A running command. The process and its children are a process group, which `close` ends."""
+    """A running command, in a sandbox of its own. `close` ends all of its processes."""
 
     def __init__(self, command: Sequence[str]) -> None:
-        self._stderr = TemporaryFile()  # noqa: SIM115 - `close` closes it
-        self._stderr_start = 0
-        self._buffer = bytearray()
-        try:
-            self._process = subprocess.Popen(
-                command,
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=self._stderr,
-                bufsize=0,
-                start_new_session=True,
-            )
-        except OSError as error:
-            self._stderr.close()
-            program = command[0]
-            advice = f"; write ./{program}" if os.sep not in program and os.path.isfile(program) else ""
-            raise DscheckError(f"cannot start {program}: {error.strerror}{advice}") from error
-        self._stdin = cast(IO[bytes], self._process.stdin)
-        self._stdout = cast(IO[bytes], self._process.stdout)
-        os.set_blocking(self._stdin.fileno(), False)
+        self._name, self._stderr_start, self._buffer = command[0], 0, bytearray()
+        with ExitStack() as cleanup, ExitStack() as its_ends:
+            self._sandbox = cleanup.enter_context(closing(Sandbox()))
+            self._stderr = cleanup.enter_context(TemporaryFile())
+            (stdin, own_input), (own_output, stdout) = os.pipe(), os.pipe()
+            its_ends.callback(os.close, stdin)
+            its_ends.callback(os.close, stdout)
+            self._stdin = cleanup.enter_context(open(own_input, "wb", buffering=0))
+            self._stdout = cleanup.enter_context(open(own_output, "rb", buffering=0))
+            try:
+                self._process = self._sandbox.start(command, {}, log=self._stderr, stdin=stdin, stdout=stdout)
+            except OSError as error:
+                program = command[0]
+                advice = f"; write ./{program}" if os.sep not in program and os.path.isfile(program) else ""
+                raise DscheckError(f"cannot start {program}: {error.strerror}{advice}") from error
+            cleanup.callback(self._process.kill)
+            os.set_blocking(own_input, False)
+            self._cleanup = cleanup.pop_all()
 
     def exchange(self, line: bytes, timeout: float) -> bytes:
         """Send a line, and return the next line of output; one that is too long is cut.
@@ -88,15 +87,19 @@ class LineProcess:
         with selectors.PollSelector() as selector:
             selector.register(stream, event)
             while not selector.select(_POLL_SECONDS):
-                if self._process.poll() is not None and not selector.select(0):
+                if self._wait_for_exit(0) is not None and not selector.select(0):
                     raise self._describe_end()
                 if monotonic() > deadline:
                     raise TimeoutError
 
-    def _describe_end(self) -> ProcessEnded:
+    def _wait_for_exit(self, seconds: float) -> int | None:
         try:
-            status = self._process.wait(_EXIT_SECONDS)
-        except subprocess.TimeoutExpired:
+            return self._process.wait(seconds)
+        except ChildProcessError as error:
+            raise DscheckError(f"{error}; run again") from None
+
+    def _describe_end(self) -> ProcessEnded:
+        if (status := self._wait_for_exit(_EXIT_SECONDS)) is None:
             return ProcessEnded("closed its standard output")
         if status < 0:
             return ProcessEnded(f"was killed by signal {-status} ({signal.strsignal(-status)})")
@@ -114,26 +117,24 @@ class LineProcess:
         text = os.pread(self._stderr.fileno(), _STDERR_BYTES, start).decode(errors="replace")
         return [line.expandtabs(4) for line in text.splitlines() if line.strip()][-_STDERR_LINES:]
 
-    def end_input(self) -> str:
-        """Close the process's input, and return how it has failed.
+    def refuse_denied_write(self) -> None:
+        """Raise DscheckError if its standard error shows a denied write, which may have made it fail."""
+        text = os.pread(self._stderr.fileno(), MAX_LINE_BYTES, self._stderr_start).decode(errors="replace")
+        if line := self._sandbox.find_denied_write(text):
+            raise DscheckError(explain_denied_write(self._name, line))
 
-        The result is empty if it exits with status 0, or is still running after `_EXIT_SECONDS`.
+    def end_input(self, timeout: float = _EXIT_SECONDS) -> str:
+        """Close the process's input, and return how it has failed; empty if it exits with status 0.
+
+        Raises TimeoutError if it is still running after `timeout` seconds.
         """
         self._stdin.close()
-        with suppress(subprocess.TimeoutExpired):
-            if self._process.wait(_EXIT_SECONDS):
-                return str(self._describe_end())
-        return ""
+        if (status := self._wait_for_exit(timeout)) is None:
+            raise TimeoutError
+        return str(self._describe_end()) if status else ""
 
     def close(self, *, wait: bool) -> None:
-        """End the input, let the process exit if `wait` is set, and kill what is left of its group."""
-        try:
+        """End the input, let the process exit if `wait` is set, and kill what is left."""
+        with self._cleanup, suppress(ChildProcessError):
             self._stdin.close()
-            with suppress(subprocess.TimeoutExpired):
-                self._process.wait(_EXIT_SECONDS if wait else 0)
-        finally:
-            with suppress(OSError):  # nothing is left
-                os.killpg(self._process.pid, signal.SIGKILL)
-            self._process.wait()
-            self._stdout.close()
-            self._stderr.close()
+            self._process.wait(_EXIT_SECONDS if wait else 0)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from click.testing import Result
 
-from dscheck.recording.processes import call_libc
+from dscheck.common.launching.linux import call_libc
 from faults.recording.conftest import TIMEOUT_SECONDS
 from faults.recording.s3.mock_server import Store, serve
 from support.command import dscheck

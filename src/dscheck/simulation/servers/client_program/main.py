@@ -153,7 +153,7 @@ class _Program(Runtime):
         self.dscheck.collector = GarbageCollector()
 
     def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
-        """Import the system's class, in the user's current folder and with the user's environment."""
+        """Import the system's class, in the user's current folder and with these variables."""
         folder, file = sys.argv[2:]
         os.environ.update({**variables, **os.environ})
         if os.path.isdir(folder):

@@ -11,6 +11,7 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any, Final
 
+from dscheck.common.launching.access import inherit_variables
 from dscheck.common.option_names import current_formatter, format_flag
 from dscheck.harness.plan import SECOND
 from dscheck.harness.relocation import replace_paths
@@ -49,8 +50,7 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         rules = world.settings.rules
         program = _build_program(place.file, rules, is_isolated=world.machine_host.is_isolated)
         node = world.start_client_program(program, _Services(runtime))
-        # A proxy of the user's network could not be reached.
-        variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+        variables = inherit_variables() | dict(world.machine_host.access.variables)
         if rules.fixes_imports:
             node.peer.call_root("adopt_environment", variables, os.path.expanduser("~"))
             world.tasks.wait(_LOAD_TIME - world.events.now % _LOAD_TIME)

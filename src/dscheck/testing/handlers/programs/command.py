@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.launching.access import Access, Paths, Variables
 from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.processes import wait_until
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
@@ -37,7 +38,7 @@ class _Command(Program):
     def run(self) -> Exit:
         if Run.current:
             Run.current.note_program_call(self, f"runs {self.name}")
-        self.start()
+        self.start(Run.current)
         try:
             status = self.folder / "status"
             if not (Run.current and Run.current.wait_for_program(self, status.exists)):
@@ -54,21 +55,25 @@ class _Command(Program):
 def command(
     words: Words,
     *,
-    env: Mapping[str, object] | None = None,
+    env: Variables | None = None,
     cwd: str | os.PathLike[str] | None = None,
     max_sleep: float = DEFAULT_MAX_SLEEP,
     check: bool = True,
+    writable: Paths = (),
 ) -> Callable[[], Exit]:
     """On Linux, return a handler that runs a program, and returns its `status`, `output` and `errors`.
 
     With `check`, the handler raises `ProgramFailed` unless the status is 0. The other arguments are those of
     `serve`.
     """
-    name = Path(_Command(words, env or {}, cwd, max_sleep).words[0]).name
+    access = Access.parse(env, writable)
+    name = Path(_Command(words, access.variables, cwd, max_sleep, access.writable).words[0]).name
 
     def run() -> Exit:
-        program = _Command(words, env or {}, cwd, max_sleep)
+        program = _Command(words, access.variables, cwd, max_sleep, access.writable)
         result = program.run()
+        if result.status:
+            program.refuse_denied_write(result.errors + result.output)
         if check and result.status:
             cause = quote_fatal_error(result.errors or result.output)
             raise ProgramFailed(f"{program.name} exited with status {result.status}: {cause}")

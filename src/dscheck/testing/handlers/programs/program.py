@@ -5,16 +5,20 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack
 from itertools import pairwise
 from pathlib import Path
 from shutil import which
 from tempfile import TemporaryDirectory
 from time import monotonic, sleep
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first
+from dscheck.common.launching.access import Access, Paths, Variables
+from dscheck.common.launching.denials import explain_denied_write
+from dscheck.common.launching.sandbox import Sandbox
 from dscheck.recording.processes import Server, split_command
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.relay import get_relay
@@ -24,11 +28,22 @@ from dscheck.testing.handlers.programs.sockets import Sockets, list_sockets
 DEFAULT_MAX_SLEEP: Final = 0.1
 POLL_SECONDS: Final = 0.0002
 _MAX_BUSY_SECONDS: Final = 60.0
-_IN_FOLDER: Final = 'cd "$0" && exec "$@"'
+_EXECUTE: Final = 'exec "$@"'
+"""A shell reports a program that cannot be executed in the log, and also runs a script without a #! line."""
 
 Words = str | Sequence[str | os.PathLike[str]]
 
 running_programs: Final[list[Program]] = []
+
+
+class _SharedFiles(NamedTuple):
+    sandbox: Sandbox
+    run: object
+    """The run in which its first program started; None outside of one, as in a fixture."""
+
+
+_shared_files: Final[dict[tuple[object, ...], _SharedFiles]] = {}
+"""Programs with the same folders share their files, as they would outside a test: one may be a lock."""
 
 
 class ProgramFailed(Exception):  # noqa: N818 - it names a finding
@@ -41,24 +56,32 @@ class Program:
     Args:
         env: Further environment variables.
         cwd: Its working folder.
+        writable: The user's files and folders that it may change.
     """
 
     def __init__(
-        self, words: Words, env: Mapping[str, object], cwd: str | os.PathLike[str] | None, max_sleep: float
+        self,
+        words: Words,
+        env: Variables | None,
+        cwd: str | os.PathLike[str] | None,
+        max_sleep: float,
+        writable: Paths,
     ) -> None:
         if sys.platform != "linux":
             raise DscheckError(
                 "dscheck can schedule another process only on Linux, where /proc shows its threads: "
                 "run this test in a container"
             )
-        self.words, self.env, self.max_sleep = split_command(words), dict(env), max_sleep
+        access = Access.parse(env, writable)
+        self.words, self.env, self.max_sleep = split_command(words), dict(access.variables), max_sleep
+        self._writable = access.writable
         self._cwd = Path(cwd or "").resolve()
         if not self.words:
             raise DscheckError('the command is empty: give one such as "node server.js"')
         if not self._cwd.is_dir():
             raise DscheckError(f"cwd= names no folder: {self._cwd}")
         first = str(self._cwd / self.words[0]) if "/" in self.words[0] else self.words[0]
-        if not which(first, path=str(self.env.get("PATH", os.environ.get("PATH", os.defpath)))):
+        if not which(first, path=self.env.get("PATH")):
             raise DscheckError(
                 f"there is no program {self.words[0]!r}: check its path, and give variables with env="
             )
@@ -70,18 +93,43 @@ class Program:
         self.has_unanswered_request = False
         self._cleanup = ExitStack()
 
-    def start(self) -> None:
+    def start(self, run: object = None) -> None:
+        """`run` is the run of a test that starts it, if any."""
         with leave_scheduler():
-            self.folder = Path(self._cleanup.enter_context(TemporaryDirectory(prefix="dscheck-program-")))
-            command = ["sh", "-c", _IN_FOLDER, str(self._cwd), *self._build_command()]
+            self._sandbox = self._find_sandbox(run)
+            folder = TemporaryDirectory(
+                prefix="dscheck-program-", dir=self._sandbox.create_folder("programs")
+            )
+            self.folder = Path(self._cleanup.enter_context(folder))
             self._log = self.folder / "output.log"
-            self.server = Server(command, self._log, settings=self.env)
+            self.server = Server(
+                ["sh", "-c", _EXECUTE, "sh", *self._build_command()], self._log, settings=self.env
+            )
+            self.server._sandbox = self._sandbox
             self._cleanup.callback(self.server.kill)
             self.server.start()
         self.probe = IdlenessProbe(lambda: self.server.processes, self.max_sleep)
         self.has_unanswered_request = False
         running_programs.append(self)
         self._cleanup.callback(running_programs.remove, self)
+
+    def _find_sandbox(self, run: object) -> Sandbox:
+        """A test cannot reset private files, so those of an earlier run are discarded."""
+        key = (self._cwd, Path.cwd(), self._writable)
+        if shared := _shared_files.get(key):
+            is_used = any(program._sandbox is shared.sandbox for program in running_programs)
+            if is_used or shared.run is None or shared.run is run:
+                return shared.sandbox
+            shared.sandbox.close()
+        _shared_files[key] = _SharedFiles(
+            Sandbox(Access(writable=self._writable), project=str(self._cwd)), run
+        )
+        return _shared_files[key].sandbox
+
+    def refuse_denied_write(self, log: str) -> None:
+        """Raise DscheckError if this part of its log shows a denied write, which may have made it fail."""
+        if line := self._sandbox.find_denied_write(log):
+            raise DscheckError(explain_denied_write(self.name, line))
 
     def _build_command(self) -> Sequence[str]:
         return self.words
@@ -110,6 +158,8 @@ class Program:
         self.max_sleep = self.probe.max_sleep = max(self.max_sleep, seconds)
 
     def list_assumptions(self) -> list[str]:
+        if names := list(self._sandbox.list_changed_files()):
+            return [f"the test needs no change that {self.name} makes to {join_first(names)} (writable=)"]
         return []
 
     def list_sockets(self) -> Sockets:

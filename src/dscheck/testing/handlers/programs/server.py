@@ -14,6 +14,7 @@ from typing import Any, Final, Self
 from urllib.parse import quote, urlencode
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import Paths, Variables
 from dscheck.recording.log_errors import find_error_line, quote_fatal_error
 from dscheck.recording.processes import find_free_port, get_start_timeout, wait_until
 from dscheck.recording.systems.port_variable import PORT_VARIABLE, expand_port
@@ -50,10 +51,10 @@ class _HttpProgram(Program):
     def _build_command(self) -> Sequence[str]:
         return expand_port(self.words, str(self.port))
 
-    def start(self) -> None:
+    def start(self, run: object = None) -> None:
         if self._accepts_connections():
             raise DscheckError(f"another program listens on port {self.port}: stop it, or leave out port=")
-        super().start()
+        super().start(run)
         try:
             self._wait_until_ready()
         except BaseException:
@@ -61,7 +62,8 @@ class _HttpProgram(Program):
             raise
 
     def list_assumptions(self) -> list[str]:
-        assumptions = [f"{self.name} makes no request on a timer of over {self.max_sleep:.2g} s (max_sleep=)"]
+        timers = f"{self.name} makes no request on a timer of over {self.max_sleep:.2g} s (max_sleep=)"
+        assumptions = [timers, *super().list_assumptions()]
         if self.restarts:
             return [*assumptions, f"schedules do not depend on the files that {self.name} has written"]
         return [
@@ -75,6 +77,8 @@ class _HttpProgram(Program):
             has_changed = wait_until(
                 lambda: self._accepts_connections() or not self.server.processes, seconds
             )
+            if not self._accepts_connections():
+                self.refuse_denied_write(self.read_log())
             if not has_changed:
                 ports = ", ".join(map(str, sorted(self.list_sockets().listening))) or "none"
                 raise DscheckError(
@@ -142,11 +146,13 @@ class App:
                 reply = connection.getresponse()
                 response = Response(reply.status, reply.read().decode(errors="backslashreplace"), reply.msg)
         except (OSError, HTTPException) as error:
+            self._program.refuse_denied_write(self._program.read_log(log_start))
             cause = quote_fatal_error(self.read_log())
             raise ProgramFailed(
                 f"{method} {path} got no response ({error}); the server's log: {cause}"
             ) from None
         if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
+            self._program.refuse_denied_write(f"{self._program.read_log(log_start)}\n{response.text}")
             lines = [
                 f"{method} {path} got the status 500: {' '.join(response.text.split())[:_MAX_QUOTED_BODY]}"
             ]
@@ -190,28 +196,31 @@ def _encode_body(json: object, data: Mapping[str, object] | str | bytes | None) 
 def serve(
     command: Words,
     *,
-    env: Mapping[str, object] | None = None,
+    env: Variables | None = None,
     cwd: str | os.PathLike[str] | None = None,
     port: int | None = None,
     restart: bool = False,
     max_sleep: float = DEFAULT_MAX_SLEEP,
+    writable: Paths = (),
 ) -> App:
     """On Linux, start an HTTP server in any language, whose statements `@interleavings` then schedules.
 
     Args:
         command: Its words, or a text that is split as by a shell. `$PORT` is replaced.
-        env: Further environment variables. Give the server `db.url` here, or its parts, such as `db.port`.
+        env: Its environment variables, since it inherits few: a dict, or a list of `NAME` and `NAME=VALUE`.
+            Give the server `db.url` here, or its parts, such as `db.port`.
         cwd: Its working folder.
         port: The port at which it listens. By default, it gets a free one in the variable `PORT`.
         restart: Start it again for each schedule. Otherwise, it keeps its memory.
         max_sleep: dscheck waits for the server's timers of up to so many seconds. Raise it if the server
             writes later than that after a response.
+        writable: Your files and folders that it may change. Otherwise, only other programs see its changes.
 
     Raises:
         DscheckError: If it exits, or does not listen within a minute.
     """
-    program = _HttpProgram(command, env or {}, cwd, max_sleep)
+    program = _HttpProgram(command, env, cwd, max_sleep, writable)
     program.port, program.restarts = port or find_free_port(), restart
-    program.env.setdefault(PORT_VARIABLE, program.port)
-    program.start()
+    program.env.setdefault(PORT_VARIABLE, str(program.port))
+    program.start(Run.current)
     return App(program)
