@@ -131,6 +131,13 @@ def test_account_states_the_coverage(capsys):
 
 
 @pytest.mark.slow
+def test_the_enumeration_goes_on_until_each_pair_is_covered(capsys):
+    few = settings(max_examples=1)
+    linearizable(Store, settings=few, schedules=1)()
+    assert "6 of 6 pairs" in capsys.readouterr().out
+
+
+@pytest.mark.slow
 def test_account_counts_the_calls_that_also_block_sequentially(capsys):
     make, few = lambda: threading.Semaphore(1), settings(max_examples=1)
     linearizable(make, methods=["acquire"], settings=few, schedules=5)()

@@ -296,7 +296,11 @@ class Shop(LockedCache):
 
 @pytest.mark.slow
 def test_account_names_what_was_left_out(caplog):
-    account = assert_passes(Shop, exclude=["clear"], schedules=5)
+    with pytest.raises(DscheckError) as caught:
+        assert_passes(Shop, exclude=["clear"], schedules=5)
+    assert str(caught.value).endswith('accept=["always-raised:total", "never-called:stream"]')
+    accept = ["always-raised:total", "never-called:stream"]
+    account = assert_passes(Shop, exclude=["clear"], schedules=5, accept=accept)
     for text in [
         "method total (it always raised TypeError: 'int' object is not iterable)",
         "method stream (its arguments cannot be generated",
@@ -337,7 +341,7 @@ def test_long_calls_get_enough_schedules_for_a_verdict():
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
     monkeypatch.setattr(budget, "process_time", count(step=0.1).__next__)
     assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)
-    with pytest.raises(DscheckError, match="allows no warning: a clock ended the slow search"):
+    with pytest.raises(DscheckError, match=r"leaves nothing out: .*a clock ended the slow search"):
         assert_passes(LockedCache, 10**6, seconds=30, strict=True)
 
 

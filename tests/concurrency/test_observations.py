@@ -145,7 +145,9 @@ class Statistics:
 def test_lost_update_of_a_public_number_is_found():
     assert "sent() returned 1 after all calls" in assert_fails(Sender)
     assert_passes(Sender, exclude=["sent"])
-    assert "lost updates of hits" in assert_passes(Statistics, schedules=50)
+    entry = "hits() is too low by 1 when send overlaps send"
+    assert entry in assert_fails(Statistics)
+    assert "accepted outcome" in assert_passes(Statistics, 1, calls=1, clients=2, accept=entry)
 
 
 class Lookup:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import ast
+import random
 import threading
+from collections.abc import Callable
 from types import SimpleNamespace
 
 import numpy as np
@@ -63,7 +65,7 @@ def test_crash_comes_first_and_the_printed_entries_give_a_pass():
     summary = assert_passes(Memo, 1, accept=[CRASH, MISS, unused], **SHORT)
     assert "other than 2 accepted outcomes" in summary
     assert f"accepted  {MISS}" in summary
-    assert f"no run had this outcome of accept=: {unused}" in summary
+    assert f"accept={unused!r} (no run had this outcome)" in summary
 
 
 @pytest.mark.slow
@@ -361,11 +363,49 @@ def test_a_race_with_a_property_advises_to_exclude_it():
 
 
 @pytest.mark.slow
-def test_a_strict_test_fails_if_an_assertion_fails_without_a_race():
+def test_an_assertion_that_fails_without_a_race_fails_the_test():
     class Checkout:
         def pay(self, is_reply_lost: bool) -> int:
             assert not is_reply_lost, "charged twice"
             return 1
 
-    with pytest.raises(DscheckError, match="an assertion of pay fails even without a race"):
-        assert_passes(Checkout, strict=True, **SHORT)
+    failure = fail(Checkout)
+    assert str(failure).startswith("Checkout fails: pay raises AssertionError('charged twice")
+    [entry] = read_entries(failure)
+    assert "overlaps" not in entry
+    assert "1 accepted outcome" in assert_passes(Checkout, accept=entry, **SHORT)
+
+
+class Notifier:
+    def notify(self, callback: Callable[[], int]) -> int:
+        thread = threading.Thread(target=self._call, args=[callback])
+        thread.start()
+        thread.join()
+        return 1
+
+    def _call(self, callback):
+        callback()
+
+
+@pytest.mark.slow
+def test_a_thread_that_ends_with_an_exception_fails_the_test_unless_dscheck_has_raised_it():
+    class Broken(Notifier):
+        def _call(self, callback):
+            raise KeyError
+
+    entry = "a thread or task of the object raises KeyError at `raise KeyError`"
+    assert read_entries(fail(Broken)) == [entry]
+    assert "1 accepted outcome" in assert_passes(Broken, 1, accept=entry, **SHORT)
+    assert "a function that it was given" in assert_passes(Notifier, 1, **SHORT)
+
+
+@pytest.mark.slow
+def test_a_method_that_is_only_a_raise_needs_no_exclusion():
+    class Frozen:
+        def size(self) -> int:
+            return random.randrange(9)
+
+        def clear(self) -> None:
+            raise NotImplementedError
+
+    assert "method clear (it always raised" in assert_passes(Frozen, 1, **SHORT)

@@ -172,7 +172,9 @@ def test_a_function_gives_a_number_if_its_result_cannot_be_built():
 @pytest.mark.slow
 def test_a_method_that_only_got_none_is_listed():
     first = [("current",), ("register", LAST)], [("current",)]
-    assert "method register (it only got None" in assert_passes(Registry, first=first)
+    assert "method register (it only got None" in assert_passes(
+        Registry, first=first, accept="only-none:register"
+    )
 
 
 class Gate:
@@ -189,4 +191,6 @@ class Gate:
 
 @pytest.mark.slow
 def test_a_method_that_either_raised_or_blocked_is_listed():
-    assert "method enter (it always blocked or raised PermissionError)" in assert_passes(Gate)
+    assert "method enter (it always blocked or raised PermissionError)" in assert_passes(
+        Gate, accept="never-returned:enter"
+    )

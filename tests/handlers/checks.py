@@ -24,9 +24,9 @@ def fails(body, *databases, fixtures=(), **options):
     return str(caught.value)
 
 
-def is_refused(body, *databases, **options):
+def is_refused(body, *databases, fixtures=(), **options):
     with pytest.raises(DscheckError) as caught:
-        interleavings(*databases, **options)(body)()
+        interleavings(*databases, **options)(body)(**dict(fixtures))
     return str(caught.value)
 
 

@@ -1,6 +1,7 @@
 """The calls of mocks and Django's mails, compared with those of the serial orders."""
 
 import asyncio
+import logging
 import random
 import re
 import subprocess
@@ -15,7 +16,7 @@ from unittest.mock import AsyncMock, MagicMock, Mock, create_autospec, patch
 import pytest
 
 from dscheck.testing import concurrently, database
-from dscheck.testing.handlers.comparison.effects import Effect, guess_effect
+from dscheck.testing.handlers.comparison.effects import is_harmless
 from handlers.checks import fails, passes, sql
 
 slow = pytest.mark.slow
@@ -142,47 +143,38 @@ def test_a_difference_can_be_accepted_or_left_out(db):
 
 @slow
 @pytest.mark.parametrize(
-    "charge",
+    ("arguments", "keywords"),
     [
-        lambda gateway, _: gateway.charge(10, "order-1"),
-        lambda gateway, _: gateway.charge(10, ClientToken="order-1"),
-        lambda gateway, amounts: gateway.charge(amounts.pop(), idempotency_key="order-1"),
+        (["EUR"], {}),
+        ([], {"token": "tok_visa"}),
+        ([], {"key": "order 1"}),
+        ([], {"idempotency_key": ""}),
+        ([], {"idempotency_key": None}),
+        ([], {"idempotent": True}),
+        ([], {"dedupe_seconds": 60}),
     ],
-    ids=["positional", "token", "other amount"],
 )
-def test_a_payment_that_the_receiver_may_recognise_is_a_warning(db, charge):
-    def body():
-        race(db, partial(charge, Mock(), [10, 20]))
-
-    assert "gateway.charge is called 2 times" in passes(body, db)
-
-
-@slow
-@pytest.mark.parametrize(
-    "keywords", [{"idempotency_key": ""}, {"idempotency_key": None}, {"customer": "ann"}]
-)
-def test_a_payment_without_a_key_fails(db, keywords):
+def test_a_payment_without_a_key_fails(db, arguments, keywords):
     def body():
         gateway = Mock()
-        race(db, lambda: gateway.charge(10, **keywords))
+        race(db, lambda: gateway.charge(10, *arguments, **keywords))
 
     assert "gateway.charge is called 2 times" in fails(body, db)
 
 
 @slow
-def test_unknown_effect_is_a_warning(db):
+@pytest.mark.parametrize("name", ["ship", "load_card", "decr", "get_or_create", "__setitem__"])
+def test_any_other_repeated_call_fails_even_if_the_test_supplies_its_result(db, name):
     def body():
-        reindex = Mock()
-        race(db, lambda: reindex.delay(7))
+        method = getattr(MagicMock(name="cache"), name)
+        method.return_value = "ok"
+        race(db, lambda: [method("a", 1)])
 
-    summary = passes(body, db)
-    assert summary.count("warning") == 1
-    assert "at most once in a serial order: reindex.delay(7); reindex.delay(7)" in summary
-    assert "-- calls reindex.delay(7)" in fails(body, db, strict=True)
+    assert f'accept=["more calls of cache.{name}"]' in fails(body, db)
 
 
 @slow
-def test_missing_call_and_other_arguments_are_warnings(db):
+def test_the_report_has_one_line_that_accepts_all_differences_of_its_run(db):
     def body():
         notify, announce = Mock(), Mock()
 
@@ -195,9 +187,11 @@ def test_missing_call_and_other_arguments_are_warnings(db):
 
         concurrently(finish, finish)
 
-    summary = passes(body, db)
-    assert "this run: no call; the serial order: notify('all done')" in summary
-    assert 'accept=["other calls of announce"]' in summary
+    report = fails(body, db)
+    assert "the serial order: notify('all done')" in report
+    assert 'accept=["other calls of announce", "fewer calls of notify"]' in report
+    assert 'accept=["fewer calls of notify"]' in fails(body, db, accept="other calls of announce")
+    assert passes(body, db, accept=["other calls of announce", "fewer calls of notify"])
 
 
 @slow
@@ -212,7 +206,7 @@ def test_calls_must_fit_the_order_that_has_the_same_data(db):
 
         concurrently(pay, lambda: sql(db, "UPDATE orders SET paid = -1 WHERE paid = 0"))
 
-    assert "gateway.charge gets more calls than in a serial order with the same" in passes(body, db)
+    assert "gateway.charge gets more calls than in a serial order with the same" in fails(body, db)
 
 
 @slow
@@ -233,35 +227,36 @@ def test_order_ids_and_times_do_not_matter(db):
 @slow
 def test_harmless_extra_calls_are_only_listed(db):
     def body():
-        logger, metrics, sleep, clock, prices = Mock(), MagicMock(), Mock(), Mock(), Mock()
+        logger, metrics, sleep, audit = Mock(), MagicMock(), Mock(), Mock(spec=logging.Logger)
+        clock, prices, http = Mock(), Mock(), Mock()
+        clock.now.return_value = prices.fetch.return_value = http.get.return_value.json.return_value = 3
 
         def act():
             logger.warning("again")
             with metrics.timer("payment"):
                 sleep(clock.now())
-            prices.fetch("tea")
+            audit.error("again")
+            return prices.fetch("tea") + http.get("/tax").json()
 
         race(db, act)
 
-    assert "extra calls of these mocks do no harm: clock.now, " in passes(body, db, strict=True)
+    assert "extra calls of these mocks do no harm: audit.error, clock.now, " in passes(body, db, strict=True)
 
 
 @slow
-def test_a_mock_that_only_supplies_data_may_be_called_again(db):
+def test_a_read_needs_a_result_that_the_test_supplies_and_the_handler_uses(db):
     def body():
-        backend, unused, submit = Mock(return_value=3), Mock(return_value=3), Mock(return_value=3)
-        cache = {}
+        bank, cache = Mock(), {}
+        bank.get_rate.return_value = bank.get_loan.return_value = 3
 
         def fill():
-            cache["price"] = backend("tea")
-            cache["receipt"] = submit("tea")
-            unused("tea")
+            cache["rate"] = bank.get_rate()
+            cache["cash"] = bank.get_cash(10)
+            bank.get_loan(10)
 
         race(db, fill)
 
-    summary = passes(body, db)
-    assert "do no harm: backend\n" in summary
-    assert re.findall(r"warning +(\w+) is called", summary) == ["submit", "unused"]
+    assert 'accept=["more calls of bank.get_cash", "more calls of bank.get_loan"]' in fails(body, db)
 
 
 @slow
@@ -270,23 +265,14 @@ def test_only_a_repeated_idempotency_key_makes_a_second_charge_harmless(db):
         gateway = create_autospec(Gateway, instance=True)
         race(db, lambda: gateway.charge(10, create_key()))
 
-    assert "warning" not in passes(partial(body, lambda: "order 1"), db)
+    assert passes(partial(body, lambda: "order 1"), db)
     assert "called 2 times" in fails(partial(body, uuid.uuid4), db)
     assert "called 2 times" in fails(partial(body, lambda: None), db)
 
 
 @slow
-def test_second_charge_that_may_have_no_effect_is_a_warning(db):
-    def with_fake():
-        charged = set()
-        gateway = Mock(**{"charge.side_effect": lambda order: charged.add(order)})
-        race(db, lambda: gateway.charge(1))
-
-    def with_key():
-        gateway = Mock()
-        race(db, lambda: gateway.charge(10, key="order 1"))
-
-    def with_refund():
+def test_a_second_charge_fails_even_if_it_is_refunded(db):
+    def body():
         gateway = Mock()
 
         def pay():
@@ -297,17 +283,16 @@ def test_second_charge_that_may_have_no_effect_is_a_warning(db):
 
         concurrently(pay, pay)
 
-    for body in with_fake, with_key, with_refund:
-        assert "warning   gateway.charge is called 2 times" in passes(body, db)
+    assert 'accept=["more calls of gateway.charge", "more calls of gateway.refund"]' in fails(body, db)
 
 
 @slow
-def test_call_that_a_retry_repeats_is_a_warning(db):
-    def body():
+def test_call_that_a_retry_repeats_needs_an_idempotency_key(db):
+    def body(**keywords):
         gateway = Mock()
 
         def pay():
-            gateway.charge(10)
+            gateway.charge(10, **keywords)
             try:
                 claim(db)
             except Exception:
@@ -316,9 +301,11 @@ def test_call_that_a_retry_repeats_is_a_warning(db):
 
         concurrently(pay)
 
-    summary = passes(body, db, crash=True)
-    assert "after a crash, gateway.charge is called 2 times" in summary
-    assert "refund" not in summary
+    entry = "more calls of gateway.charge after a crash"
+    assert f'accept=["{entry}"]' in fails(body, db, crash=True)
+    for accepted in entry, "more calls of gateway.charge":
+        assert "refund" not in passes(body, db, crash=True, accept=accepted)
+    assert passes(partial(body, headers={"Idempotency-Key": "order 1"}), db, crash=True)
 
 
 @slow
@@ -329,19 +316,13 @@ def test_mock_of_a_fixture_forgets_earlier_runs(db, create):
         gateway.charge.assert_called_once_with(10)
         assert len(gateway.mock_calls) == len(gateway.charge.call_args_list) == 1
 
-    assert "warning" not in passes(body, db, fixtures={"gateway": create()})
+    assert passes(body, db, fixtures={"gateway": create()})
 
 
-@pytest.mark.parametrize(
-    ("effect", "names"),
-    [
-        (Effect.IRREVERSIBLE, "charge charge_card stripe.Charge.create mailer.send send_welcome_email"),
-        (Effect.UNKNOWN, "task.delay get_or_create_user metrics.charge payment_status retry_payment mock"),
-        (Effect.HARMLESS, "time.sleep log_payment statsd.send cache.set get_charge uuid4 session.__enter__"),
-    ],
-)
-def test_effects_by_name(effect, names):
-    assert {name: guess_effect(name) for name in names.split()} == dict.fromkeys(names.split(), effect)
+def test_harmless_names():
+    harmless = "time.sleep mock_sleep statsd.send _log.debug logging.getLogger().info session.__enter__"
+    others = "log_payment log.append pager.critical cache.set usage_metrics.bill get_charge retry mock"
+    assert list(filter(is_harmless, f"{harmless} {others}".split())) == harmless.split()
 
 
 MAIL_TESTS = """

@@ -236,7 +236,9 @@ def test_a_random_time_to_live_must_only_exist() -> None:
     serial = learn(build_expiring(NOW, 600), build_expiring(NOW, 640))
     assert serial.compare(build_expiring(NOW, 9)) is None
     assert serial.compare(build_expiring(NOW, None))
-    assert serial.list_warnings() == ["not compared, since serial runs vary: locks.expires"]
+    for seconds, fields in (9, {"locks.expires"}), (599.9, set()):
+        assert serial.compare(run := build_expiring(NOW, seconds)) is None
+        assert serial.find_doubtful_fields(run) == fields
 
 
 @pytest.mark.parametrize(
@@ -248,7 +250,7 @@ def test_a_varying_duration_is_not_compared(values: tuple) -> None:
     assert serial.compare(run) is None
     assert serial.compare(build_run({"took": None, "n": 1}))
     assert serial.compare(build_run({"took": values[0], "n": 2})).entry == "call().n is 2 instead of 1"
-    assert serial.list_warnings() == ["not compared, since serial runs vary: call().took"]
+    assert serial.find_doubtful_fields(run) == (set() if values[0] == values[2] else {"call().took"})
 
 
 def test_random_choices_may_repeat() -> None:
@@ -270,7 +272,7 @@ def test_ignore() -> None:
     serial = learn(run(1), ignore=("log", "*.seen", "*e", "typo"))
     assert serial.compare(run(2)) is None
     assert serial.compare(run(2, 1)).entry == "n is 1 instead of 0; users.n is 1 instead of 0"
-    assert serial.list_warnings()[-1] == "entries of ignore= that matched nothing: typo"
+    assert list(map(str, serial.build_account().left_out)) == ["ignore='typo' (it matched nothing)"]
 
 
 def build_graph(edges: list[tuple], skip: int = 0) -> Outcome:
@@ -284,7 +286,7 @@ def test_the_limit_of_the_search_is_reported(monkeypatch: pytest.MonkeyPatch) ->
     assert serial.compare(pairs)
     monkeypatch.setattr(constraints, "MAX_WORK", 1)
     assert serial.compare(pairs) is None
-    assert serial.list_warnings()[-1].startswith("in 1 of the runs")
+    assert [doubt.name for doubt in serial.build_account().doubts] == ["unchecked-links"]
 
 
 def test_a_duplicate_among_many_similar_rows_is_found() -> None:

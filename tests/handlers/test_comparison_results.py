@@ -89,7 +89,7 @@ def test_a_cursor_is_not_consumed_and_is_reported() -> None:
         cursor = connection.execute("SELECT 1 AS n")
         serial = SerialOutcomes()
         serial.add(build_run(cursor), build_run(cursor))
-        assert serial.list_warnings() == ["compared only by class: get()"]
+        assert [omission.what for omission in serial.build_account().left_out] == ["the data of get()"]
         assert format_value(freeze(cursor.fetchall())) == "[Row(n=1)]"
 
 

@@ -13,6 +13,7 @@ from collections import OrderedDict, deque
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
+from itertools import count
 
 import pytest
 
@@ -79,31 +80,32 @@ def test_containers_and_attributes_are_restored():
     assert holder.parts is parts
 
 
-def test_fixture_that_gains_a_resource_is_left_with_a_warning(db):
+def test_fixture_that_gains_a_resource_is_a_doubt(db):
     def body(service):
         service.connection = service.connection or sqlite3.connect(":memory:")
         concurrently(*[partial(sql, db, "SELECT value FROM items")] * 2)
 
     service = Service()
-    assert "runs have changed `service`" in passes(body, db, fixtures={"service": service})
+    message = is_refused(body, db, fixtures={"service": service})
+    assert "runs have changed `service`" in message
+    assert 'accept=["unrestored-fixture:service"]' in message
     service.connection.close()
 
 
-def test_request_that_only_the_first_run_makes_gets_a_warning(db):
+def test_request_that_only_the_first_run_makes_is_a_doubt(db):
     cache = []
 
     def read():
-        with closing(sqlite3.connect(db.path)) as connection:
-            if not cache:
-                cache.append(connection.execute("SELECT count(*) FROM items").fetchall())
-            connection.execute("SELECT value FROM items").fetchall()
+        if not cache:
+            cache.append(sql(db, "SELECT count(*) FROM items"))
+        sql(db, "SELECT value FROM items")
 
     def body():
         cache.clear()
         concurrently(read, read)
 
-    assert "only the first run made the request at" in passes(lambda: concurrently(read, read), db)
-    assert "warning" not in passes(body, db, preemptions=1)
+    assert "only the first run made the request at" in is_refused(lambda: concurrently(read, read), db)
+    assert passes(body, db, preemptions=1)
 
 
 def test_cache_that_leaves_no_request_is_named_in_the_error(db):
@@ -164,12 +166,37 @@ def test_signed_timestamps_may_be_equal_or_not(db, is_serial_slow, monkeypatch):
     assert "as they depend on the second: items.value" in passes(body, db, preemptions=1)
 
 
-def test_lease_on_the_clock_of_the_database_gets_a_warning(db):
+def test_long_lease_on_the_clock_of_the_database_is_a_doubt(db):
     def hold():
         sql(db, "INSERT INTO items VALUES (julianday('now') > 0)")
         time.sleep(60)
 
-    assert "no lease could expire" in passes(lambda: concurrently(hold, hold), db, preemptions=1)
+    assert "no lease could expire" in is_refused(lambda: concurrently(hold, hold), db, preemptions=1)
+
+
+@pytest.mark.parametrize("lease", [0.02, 3600])
+def test_short_sleeps_are_really_waited_for_if_a_request_reads_the_clock(db, lease):
+    sql(db, "INSERT INTO items VALUES (0)")
+    now = "julianday('now') * 86400"
+
+    def body():
+        holders = []
+
+        def work(delay):
+            time.sleep(delay)
+            if sql(db, f"UPDATE items SET value = {now} + {lease} WHERE value < {now} RETURNING 1"):
+                holders.append(delay)
+                assert len(holders) == 1
+                time.sleep(0.05)
+                holders.pop()
+
+        concurrently(partial(work, 0), partial(work, 0.04))
+
+    options = {"compare": False, "schedules": 4}
+    if lease < 1:
+        assert "An assertion fails" in fails(body, db, **options)
+    else:
+        assert "clock" not in passes(body, db, **options)
 
 
 def test_request_to_another_server_is_an_error(db):
@@ -184,7 +211,7 @@ def test_request_to_another_server_is_an_error(db):
 
         message = f"handlers sent requests to 127.0.0.1:{server.getsockname()[1]}"
         assert message in is_refused(lambda: concurrently(handle, handle), db)
-        assert message in passes(lambda: concurrently(handle, handle), db, allow_vacuous=True)
+        assert message in passes(lambda: concurrently(handle, handle), db, accept="unscheduled-requests")
 
 
 @pytest.mark.parametrize("needs_race", [False, True])
@@ -235,8 +262,7 @@ def test_change_to_another_sqlite_file_is_an_error(db, tmp_path, is_async):
         assert str(tmp_path / "other") in is_refused(create_body("UPDATE counter SET n = n + 1"), db)
         assert "not scheduled" not in passes(create_body("SELECT n FROM counter"), db, allow_vacuous=True)
         other.execute("CREATE TEMP TABLE scratch (n)")
-        summary = passes(create_body("INSERT INTO scratch VALUES (1)"), db, allow_vacuous=is_async)
-        assert "handlers may have changed" in summary
+        assert "handlers may have changed" in is_refused(create_body("INSERT INTO scratch VALUES (1)"), db)
 
 
 def test_database_in_memory_is_no_other_server(db):
@@ -245,7 +271,7 @@ def test_database_in_memory_is_no_other_server(db):
             scratch.executescript("CREATE TABLE numbers (n); INSERT INTO numbers VALUES (1)")
         sql(db, "INSERT INTO items VALUES (1)")
 
-    assert "warning" not in passes(lambda: concurrently(handle, handle), db)
+    assert passes(lambda: concurrently(handle, handle), db)
 
 
 def test_pass_says_that_the_order_of_times_is_not_checked(db):
@@ -309,11 +335,100 @@ def test_messages_of_exceptions_are_compared(db):
     assert "declined" in fails(lambda: concurrently(pay, pay, return_exceptions=True), db)
 
 
-def test_handlers_that_always_raise_get_a_warning(db):
-    def handle():
-        return sql(db, "SELECT value FROM items")[0]
+def test_a_handler_that_always_raises_is_a_doubt_unless_it_refuses_beside_one_that_works(db):
+    def work():
+        return sql(db, "SELECT value FROM items")
 
-    assert "every handler raised" in passes(lambda: concurrently(handle, handle, return_exceptions=True), db)
+    def slip():
+        return work()[0]
+
+    def refuse():
+        raise PermissionError(work())
+
+    def race(*handlers):
+        return partial(concurrently, *handlers, return_exceptions=True)
+
+    assert "refuse 1 raised an exception in every schedule" in is_refused(race(refuse, refuse), db)
+    assert 'accept=["always-raised:slip"]' in is_refused(race(work, slip), db)
+    assert "accepted  slip raised" in passes(race(work, slip), db, accept="always-raised:slip")
+    assert passes(race(work, refuse), db)
+
+
+def test_a_difference_that_does_not_repeat_fails(db):
+    once = ["wrong"]
+
+    def handle():
+        before = sql(db, "SELECT count(*) FROM items")
+        has_raced = sql(db, "SELECT count(*) FROM items") != before
+        sql(db, "INSERT INTO items VALUES (1)")
+        return once.pop() if has_raced and once else None
+
+    assert "passed when it was repeated" in fails(lambda: concurrently(handle, handle), db)
+
+
+def test_a_value_that_varies_between_serial_runs_is_a_doubt_only_if_a_schedule_has_a_new_one(db):
+    def draw(source):
+        sql(db, "SELECT value FROM items")
+        return {"number": source()}
+
+    def race(source):
+        return partial(concurrently, *[partial(draw, source)] * 2)
+
+    assert "as random values: draw().number" in passes(race(lambda: random.randrange(50)), db)
+    message = is_refused(race(partial(next, count(0.5))), db)
+    assert 'accept=["varying-value:draw.number"]' in message
+
+
+@pytest.mark.parametrize("name", ["", "order_id"])
+def test_a_number_that_is_right_only_as_an_id_is_a_doubt_unless_it_is_named_like_one(db, name):
+    sql(db, "CREATE TABLE orders (id INTEGER PRIMARY KEY, owner)")
+
+    def order(owner):
+        [number] = sql(db, "INSERT INTO orders (owner) VALUES (?) RETURNING id", owner)
+        sql(db, "UPDATE items SET value = ?", owner)
+        return {name: number} if name else number
+
+    sql(db, "INSERT INTO items VALUES ('')")
+    body = partial(concurrently, partial(order, "ann"), partial(order, "bob"))
+    if name:
+        assert "order().order_id" in passes(body, db)
+    else:
+        assert 'accept=["guessed-id:order"]' in is_refused(body, db)
+
+
+def test_single_preemptions_are_finished_beyond_the_default_number_of_schedules(db, monkeypatch):
+    def body():
+        concurrently(*[partial(sql, db, "UPDATE items SET value = 1")] * 2)
+
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 2)
+    assert "complete" in passes(body, db)
+    assert "left out  the schedules beyond schedules=3" in passes(body, db, schedules=3)
+    assert "unfinished-preemptions" in is_refused(body, db, schedules=3, preemptions=1)
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._SINGLE_PREEMPTION_FACTOR", 1)
+    assert "unfinished-preemptions" in is_refused(body, db)
+
+
+@pytest.mark.parametrize("is_atomic", [False, True])
+def test_long_handlers_get_every_single_preemption(db, is_atomic):
+    def body():
+        counter = [0]
+
+        def take():
+            for other in range(9):
+                if other == 4:
+                    number = counter[0]
+                    counter[0] += is_atomic
+                sql(db, "SELECT value FROM items WHERE value = ?", other)
+                if other == 4 and not is_atomic:
+                    counter[0] = number + 1
+            return number
+
+        concurrently(take, take)
+
+    if is_atomic:  # the reduction has only one order, but the results show two
+        assert "complete to 1 preemption" in passes(body, db, schedules=50)
+    else:
+        assert "No serial order" in fails(body, db)
 
 
 def test_pass_says_if_there_was_nothing_to_compare(db):

@@ -45,9 +45,9 @@ def test_lines_of_a_report_can_be_pasted():
 
 
 @pytest.mark.slow
-def test_stale_entry_of_accept_is_a_warning():
+def test_stale_entry_of_accept_is_listed():
     options = {"accept": ["gone"], "compare": False, "preemptions": 1}
-    assert "no schedule had the accepted outcome 'gone'" in passes(count_twice, **options)
+    assert "accept='gone' (no schedule had this outcome)" in passes(count_twice, **options)
     assert "gone" in is_refused(count_twice, strict=True, **options)
 
 
@@ -174,7 +174,8 @@ def test_handlers_that_need_each_other_are_not_compared():
         barrier = threading.Barrier(2)
         concurrently(barrier.wait, barrier.wait)
 
-    assert "every serial order hangs" in passes(body)
+    assert "every serial order hangs" in is_refused(body)
+    assert passes(body, compare=False, preemptions=1)
 
 
 async def never_waits():
@@ -226,7 +227,7 @@ def test_skip_and_errors_of_the_setup_pass_through():
     [
         (lambda: interleavings(count_twice), "parentheses"),
         (lambda: interleavings("postgres"), "takes databases"),
-        (lambda: interleavings(accept="a"), "must be a list"),
+        (lambda: interleavings(ignore="a"), "must be a list"),
         (lambda: interleavings(schedules=0), "positive"),
         (lambda: interleavings(replay="x"), "copied from a report"),
         (lambda: interleavings(crash=True), "pass a database"),
@@ -266,10 +267,10 @@ def test_a_time_may_differ_from_that_of_the_serial_orders():
 
 
 @pytest.mark.slow
-def test_a_request_to_a_server_is_a_warning():
+def test_a_request_to_a_server_is_a_doubt():
     with (
         socket.create_server(("127.0.0.1", 0)) as server,
         socket.create_connection(server.getsockname()) as client,
     ):
-        summary = passes(lambda: concurrently(lambda: client.sendall(b"?"), lambda: client.sendall(b"!")))
+        summary = is_refused(lambda: concurrently(lambda: client.sendall(b"?"), lambda: client.sendall(b"!")))
         assert f"handlers sent requests to 127.0.0.1:{server.getsockname()[1]}" in summary

@@ -65,7 +65,7 @@ def test_race_is_found(program, db, route):
 def test_correct_route_passes(program, db, route):
     summary = race(passes, program, db, route)
     assert "complete" in summary.splitlines()[0]
-    assert "warning" not in summary
+    assert "left out" not in summary
 
 
 def serve_shared(store, **variables):

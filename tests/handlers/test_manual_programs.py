@@ -21,7 +21,7 @@ NAMED = {
     "pending_writer_keeps_readers_out": "set a busy timeout",
     "writers_without_a_timeout_collide": "set a busy timeout",
 }
-"""For each program with an outcome that no schedule has, a part of the pass's assumption or warning."""
+"""For each program with an outcome that no schedule has, a part of the pass's assumption."""
 REFUSED = {"named_lock_is_recursive": "cannot see which lock"}
 
 

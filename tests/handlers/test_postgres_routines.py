@@ -11,7 +11,7 @@ import pytest
 
 from dscheck.testing import concurrently
 from dscheck.testing.handlers.databases.base import open_store
-from handlers.checks import fails, list_simplifications, passes
+from handlers.checks import fails, is_refused, list_simplifications, passes
 from handlers.test_postgres import ADD, READ, db, explore, explore_async, pytestmark, run
 
 __all__ = ["db", "pytestmark"]
@@ -55,22 +55,22 @@ def test_a_lock_prevents_it(db, define):
     assert list_simplifications(summary) == []
 
 
-def test_a_routine_that_reads_the_stopped_clock_gets_a_warning(db, define):
+def test_a_routine_that_reads_the_stopped_clock_is_a_doubt(db, define):
     def add():
         time.sleep(9)
         run(db, "SELECT p()")
 
     define("FUNCTION p() RETURNS void", f"{ADD % 1} AND now() IS NOT NULL", "sql")
-    assert "warning   the database's clock" in passes(lambda: concurrently(add, add), db, preemptions=1)
+    assert "the database's clock" in is_refused(lambda: concurrently(add, add), db, preemptions=1)
 
 
-def test_an_idle_connection_that_the_server_would_close_gets_a_warning(db):
+def test_an_idle_connection_that_the_server_would_close_is_a_doubt(db):
     def add():
         with psycopg.connect(db.url, options="-c idle_session_timeout=1h") as connection:
             time.sleep(3601)
             connection.execute(ADD, [1])
 
-    assert "was idle during a sleep" in passes(lambda: concurrently(add, add), db, preemptions=1)
+    assert "was idle during a sleep" in is_refused(lambda: concurrently(add, add), db, preemptions=1)
 
 
 @pytest.mark.parametrize("start", ["", "COMMIT;"])

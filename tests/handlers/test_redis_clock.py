@@ -95,7 +95,7 @@ def test_message_of_a_slow_worker_is_claimed(private):
 
 
 @pytest.mark.parametrize("seconds", [0, 1])
-def test_function_that_reads_the_clock_gets_a_warning(private, seconds):
+def test_function_that_reads_the_clock_is_a_doubt(private, seconds):
     def read():
         time.sleep(seconds)
         store.fcall("now", 0)
@@ -103,5 +103,5 @@ def test_function_that_reads_the_clock_gets_a_warning(private, seconds):
     with connect(private.url) as store:
         source = "#!lua name=clock\nredis.register_function('now', function() return redis.call('TIME') end)"
         store.function_load(source, replace=True)
-        summary = passes(lambda: concurrently(read, read), private)
+        summary = passes(lambda: concurrently(read, read), private, accept="simplified:shows_real_time")
     assert ("did not follow the sleeps" in summary) == bool(seconds)

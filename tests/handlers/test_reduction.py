@@ -108,6 +108,9 @@ def compare_searches(db, create_handlers, read_data, monkeypatch):
     expected = set(outcomes)
     outcomes.clear()
     monkeypatch.setattr("dscheck.testing.handlers.exploration._FEW_SCHEDULES", 0)
+    monkeypatch.setattr(
+        "dscheck.testing.handlers.exploration.Exploration._run_single_preemptions", lambda _: True
+    )
     monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 5_000)
     reduced = passes(body, db, compare=False, allow_vacuous=True)
     assert COMPLETE in full

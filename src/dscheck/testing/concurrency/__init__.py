@@ -9,6 +9,7 @@ Take a counter whose `next()` does `self.n += 1` and returns `self.n`:
 Sequential runs give 1 and 2, or 2 and 1, so the counter is not linearizable.
 
 * `decorators`, `options`: the public entry points.
+* `acceptance`: parses `accept=`, also for the tests of handlers.
 * `trials`: drives one test through its stages.
 * `budget`: counts work instead of time.
 * `bytecode`, `outlines`: what the code of a function shows, on any version of Python.

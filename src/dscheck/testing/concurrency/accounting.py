@@ -12,14 +12,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dscheck.common.account import Account, Doubt, Omission
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.checking.own_errors import is_injected
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.members import (
     Member,
     has_assertions,
     list_unused_members,
+    only_raises,
 )
 from dscheck.testing.concurrency.objects.object_graph import Composition
 from dscheck.testing.concurrency.objects.operations import (
@@ -29,7 +31,7 @@ from dscheck.testing.concurrency.objects.variations import Variation
 from dscheck.testing.concurrency.options import Options
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import CallStrategies
-from dscheck.testing.concurrency.search.statistics import Coverage
+from dscheck.testing.concurrency.search.statistics import Coverage, advise_to_exclude
 from dscheck.testing.summaries import require_nonvacuous
 
 ARGUMENTS_REMEDY: Final = (
@@ -55,6 +57,7 @@ class FinishedTest:
     composition: Composition
     members: Mapping[str, Member]
     options: Options
+    accepted_doubts: tuple[str, ...]
     subject: Subject
     calls: CallStrategies
     checker: ProgramChecker
@@ -72,7 +75,7 @@ class FinishedTest:
         require_nonvacuous(self.name, account)
         accepted = [("accepted", str(entry)) for entry in findings.accepted if entry in findings.matched]
         gaps = [("missed", text) for text in self.checker.lines.describe_gaps(type(self.instance))]
-        rows = [*accepted, *self._list_warnings(), *account.rows(), *self._list_covered(), *gaps]
+        rows = [*accepted, *account.rows(), *self._list_covered(), *gaps]
         exception = f", other than {plural(len(accepted), 'accepted outcome')}" if accepted else ""
         headline = f"{self.name}: no violation found{exception}"
         return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
@@ -81,24 +84,7 @@ class FinishedTest:
         if not stop_reason and self.subject.work.was_timed_out:
             stop_reason = _TIMED_OUT
         stopped = [("stopped", stop_reason)] if stop_reason else []
-        return _format_rows(
-            [*stopped, *self._list_unmatched(), *self._build_account().rows(), *self._list_covered()]
-        )
-
-    def _list_unmatched(self) -> list[tuple[str, str]]:
-        findings = self.checker.findings
-        unmatched = (entry for entry in findings.accepted if entry not in findings.matched)
-        return [("unused", f"no run had this outcome of accept=: {entry}") for entry in unmatched]
-
-    def _list_warnings(self) -> list[tuple[str, str]]:
-        """Without a race, an assertion has failed in a sequential run too, and so counted as a result."""
-        failed = {} if self.checker.findings.has_races else self.checker.statistics.failed_assertions
-        texts = [
-            f"an assertion of {name} fails even without a race: {error!r}" for name, error in failed.items()
-        ]
-        if self.subject.work.was_timed_out:
-            texts.append(_TIMED_OUT)
-        return [*self._list_unmatched(), *(("warning", text) for text in texts)]
+        return _format_rows([*stopped, *self._build_account().rows(), *self._list_covered()])
 
     def _list_covered(self) -> list[tuple[str, str]]:
         covered, has_phases = [], len(self.phases_use_tasks) > 1
@@ -116,6 +102,9 @@ class FinishedTest:
     def _build_account(self) -> Account:
         account = self.checker.statistics.build_account(
             self.calls.by_member,
+            optional={
+                name for name, member in self.members.items() if member.is_implicit or only_raises(member)
+            },
             are_tasks=self.phases_use_tasks[-1],
             has_background_work=self.subject.background_work.total() > 0,
             checks_itself=self.composition.has_thread_lock
@@ -123,37 +112,68 @@ class FinishedTest:
             or any(map(has_assertions, self.members.values())),
             has_races=self.checker.findings.has_races,
         )
-        excluded = self.options["exclude"]
-        skipped = self.calls.skipped | dict.fromkeys(excluded, "excluded")
-        account += Account(left_out=self._list_unused(skipped))
-        doubts = self._list_doubts()
         return account + Account(
-            left_out=tuple(
-                Omission(f"method {name}", 1, reason, "name it in exclude=", ignored=name in excluded)
-                for name, reason in skipped.items()
-            ),
+            left_out=tuple(self._list_omissions()),
             assumptions=tuple(self._list_assumptions()),
-            untested=doubts,
-            warnings=tuple(text for _, text in self._list_warnings()),
+            untested=tuple(self._list_doubts()),
+            accepted=self.accepted_doubts,
             allow_vacuous=self.options["allow_vacuous"],
             strict=self.options["strict"],
         )
 
-    def _list_unused(self, skipped: Mapping[str, str]) -> tuple[Omission, ...]:
+    def _list_omissions(self) -> Iterator[Omission]:
+        excluded, findings = self.options["exclude"], self.checker.findings
+        yield from self._list_unused({*self.calls.skipped, *excluded})
+        for name, reason in self.calls.skipped.items():
+            member = self.members[name]
+            is_method = member.function is not None and not member.is_implicit and not only_raises(member)
+            remedy = advise_to_exclude(name)
+            yield Omission(
+                f"method {name}",
+                1,
+                reason,
+                f"{ARGUMENTS_REMEDY}, or {remedy}" if member.function else remedy,
+                may_hide_violation=is_method,
+                name=name_doubt("never-called", name),
+            )
+        for name in excluded:
+            yield Omission(f"method {name}", 1, "excluded", ignored=True)
+        for entry in findings.accepted:
+            if entry not in findings.matched:
+                reason = "no run had this outcome"
+                yield Omission(f"accept={str(entry)!r}", 1, reason, "remove it", name="unused-accept")
+        if self.subject.work.was_timed_out:
+            yield Omission("a part of the budget", 1, _TIMED_OUT, "raise seconds=", name="slow-search")
+
+    def _list_unused(self, skipped: set[str]) -> tuple[Omission, ...]:
         """Return the members that the default selection passes over, unless the user chose the members."""
         is_default = not self.options["methods"] and "spec" not in self.options
-        known = skipped.keys() | self.members
+        known = skipped.union(self.members)
         unused = [name for name in list_unused_members(self.instance) if is_default and name not in known]
         return tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
 
-    def _list_doubts(self) -> tuple[Doubt, ...]:
+    def _list_doubts(self) -> Iterator[Doubt]:
         is_short = self.checker.statistics.is_short
         was_cut = any(coverage.was_cut for coverage in self.coverage)
         has_pairs = any(coverage.pairs for coverage in self.coverage)
         hot_spots = self.subject.work.describe_hot_spots()
         when = "after a few schedules" if is_short else "before one pair of methods was covered"
-        too_short = Doubt(f"the time ran out {when} ({hot_spots})", "raise seconds=")
-        return (too_short,) if not has_pairs or (was_cut and is_short) else ()
+        if not has_pairs or (was_cut and is_short):
+            yield Doubt(f"the time ran out {when} ({hot_spots})", "raise seconds=", name="short-search")
+        elif uncovered := sum(coverage.uncovered for coverage in self.coverage):
+            yield Doubt(
+                f"the time ran out before {plural(uncovered, 'pair')} of methods had raced ({hot_spots})",
+                "raise seconds=, or test a few methods= at a time",
+                name="uncovered-pairs",
+            )
+        for name, error in self.subject.background_errors.items():
+            if name not in self.checker.checked_errors and not is_injected(error):
+                yield Doubt(
+                    f"a thread or task of the object ended with {error!r}, in a run that only served as a "
+                    "reference",
+                    "catch that exception there",
+                    name=name_doubt("thread-error", name),
+                )
 
     def _describe_masks(self) -> Iterator[str]:
         names: defaultdict[str, set[str]] = defaultdict(set)
@@ -180,11 +200,6 @@ class FinishedTest:
         if self.checker.statistics.has_only_none:
             yield "a race shows as an exception, a deadlock or a lost update (no call returned a value)"
         yield from self.subject.scope.module_state.list_assumptions()
-        if inexact := self.checker.inexact_statistics:
-            yield (
-                f"lost updates of {', '.join(sorted(inexact))} do no harm "
-                "(they are named like statistics; name them in methods= to check)"
-            )
         yield from self._describe_masks()
         if self.checker.statistics.has_raised and "spec" not in self.options:
             yield "any message of an exception is right (only its class is compared)"
@@ -201,9 +216,8 @@ class FinishedTest:
             yield f"the runs are slow (time: {self.subject.work.describe_hot_spots()})"
         if any(coverage.was_cut for coverage in self.coverage):
             yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
-        for name, error in self.subject.background_errors.items():
-            if name in self.subject.sequential_errors or not self.checker.findings.has_races:
-                yield f"it does no harm that a thread of the object ended with {error!r}"
+        if any(map(is_injected, self.subject.background_errors.values())):
+            yield "a thread or task of the object may end with the exception of a function that it was given"
 
 
 def _format_rows(rows: Sequence[tuple[str, str]]) -> list[str]:

@@ -13,7 +13,7 @@ Some work cannot be counted, such as a call into C. So *real time* counts too, o
 seconds. Real time is the CPU time, plus the time for which the code under test has really waited.
 
 If the user has set no `seconds`, the first minute of real time is exempt, so that only the counts end a
-search, unless the object is very slow. A search that real time has shortened gets a warning.
+search, unless the object is very slow. The summary says if real time has shortened a search.
 
 For a test with `seconds=10`, these limits apply:
 

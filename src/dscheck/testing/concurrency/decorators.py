@@ -54,7 +54,7 @@ def linearizable(test: Test | None = None, /, **options: Unpack[Options]) -> Tes
     Raises:
         TypeError: If an option is unknown.
         CheckFailed: From the test, if it finds a violation. This is an AssertionError.
-        DscheckError: From the test, if the object cannot be tested or the test was vacuous.
+        DscheckError: From the test, if the object cannot be tested, or a doubt is not accepted.
     """
     return _decorate(Criterion.LINEARIZABLE, test, options)
 

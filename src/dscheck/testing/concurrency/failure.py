@@ -39,10 +39,12 @@ def build_failure(
     findings: Findings,
     rows: Sequence[str],
     attributes: Sequence[str],
+    doubts: Sequence[str],
 ) -> CheckFailed:
     """Return the exception for the test. This creates an instance, so the patches must be active.
 
     `rows` say what the search has covered and assumed. `attributes` are the members that clients read.
+    `doubts` are the names that the test accepts.
     """
     failures = findings.list_failures()
     first, *others = reports = [RunReport(name, criterion, finding.run) for finding in failures]
@@ -53,11 +55,11 @@ def build_failure(
     advice = [
         hint,
         *_format_exclusion(failures[:_MAX_ENTRIES], attributes),
-        *_format_acceptance(findings, _MAX_ENTRIES),
+        *_format_acceptance(findings, doubts, _MAX_ENTRIES),
     ]
     message = "\n".join([first.format_briefly(_SCREEN_LINES - len(advice) - 1), "", *advice])
     verification = failures[0].run.violation.verification or build_verification(
-        subject, first.operations, criterion, first.explanation
+        subject, first.operations, criterion, first.explanation, failures[0].run.violation.headline
     )
     failure = CheckFailed(add_detail(verification, first.interleaving), message)
     details = [
@@ -67,7 +69,7 @@ def build_failure(
     details.append("\n".join(["The search for other outcomes:", *rows]))
     if len(failures) > _MAX_ENTRIES:
         details += _format_exclusion(failures, attributes)
-        details.append("\n".join(_format_acceptance(findings, len(failures))))
+        details.append("\n".join(_format_acceptance(findings, doubts, len(failures))))
     setattr(failure, DETAILS_ATTRIBUTE, "\n\n".join(details))
     return failure
 
@@ -83,7 +85,7 @@ def _format_exclusion(failures: Sequence[Finding], attributes: Sequence[str]) ->
             )
 
 
-def _format_acceptance(findings: Findings, limit: int) -> Iterator[str]:
+def _format_acceptance(findings: Findings, doubts: Sequence[str], limit: int) -> Iterator[str]:
     """Yield the argument `accept=`, with the test's present entries and up to `limit` new ones."""
     failures = findings.list_failures()
     if len(failures) == 1:
@@ -91,9 +93,8 @@ def _format_acceptance(findings: Findings, limit: int) -> Iterator[str]:
     else:
         yield "If some outcomes do no harm, give the test's decorator this argument, with only their lines:"
     yield "    accept=["
-    yield from (
-        f"        {_quote(entry)},  # accepted" for entry in findings.accepted if entry in findings.matched
-    )
+    kept = [*doubts, *(entry for entry in findings.accepted if entry in findings.matched)]
+    yield from (f"        {_quote(entry)},  # accepted" for entry in kept)
     for number, finding in enumerate(failures[:limit], 1):
         remark = f"  # {number}" if len(failures) > 1 else ""
         yield f"        {_quote(finding.outcome)},{remark}"
@@ -102,5 +103,5 @@ def _format_acceptance(findings: Findings, limit: int) -> Iterator[str]:
     yield "    ]"
 
 
-def _quote(outcome: RaceOutcome) -> str:
-    return json.dumps(str(outcome), ensure_ascii=False)
+def _quote(entry: RaceOutcome | str) -> str:
+    return json.dumps(str(entry), ensure_ascii=False)

@@ -12,7 +12,6 @@ The value then becomes the result of one more call, which a sequential order mus
 
 from __future__ import annotations
 
-import re
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, field
@@ -25,9 +24,6 @@ from dscheck.testing.concurrency.objects.snapshots import take_snapshot
 from dscheck.testing.concurrency.scheduling.actors import Actor
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 
-_STATISTIC: Final = re.compile(
-    r"(?:^|_)(?:hits?|miss|misses|lookups|evictions|stats?|last|peak|max|cache)(?:_|$)"
-)
 _MAPPINGS: Final = (dict, defaultdict, OrderedDict, Counter)
 _SEQUENCES: Final = (str, bytes, list, tuple, deque, set, frozenset)
 _MAX_ITEMS: Final = 20
@@ -99,12 +95,6 @@ def _is_plain(value: Any, depth: int = 2) -> bool:
         return False
     items = [*value, *value.values()] if is_among(cls, _MAPPINGS) else value
     return all(_is_plain(item, depth - 1) for item in items)
-
-
-def is_statistic(name: str) -> bool:
-    """Return whether an attribute is named like an approximate figure, whose lost updates do not fail the
-    test."""
-    return _STATISTIC.search(name) is not None
 
 
 def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = ()) -> set[str]:

@@ -35,7 +35,8 @@ class Options(TypedDict, total=False):
     """The budget of work, in nominal CPU seconds.
 
     The default is 7, or 300 with `settings` or `schedules`. The 7 become up to 17.5 with more than 12
-    methods, or if they cover less than half of the pairs of methods.
+    methods, or if they cover less than half of the pairs of methods. If pairs then remain, a default budget
+    gets up to 120 more to cover them, and any other gets half of itself, but at least 3.
     """
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
@@ -44,12 +45,12 @@ class Options(TypedDict, total=False):
 
     With `report_multiple_bugs=False`, here or in the profile, the search ends at its first failure.
     """
-    accept: Sequence[str]
-    """The known outcomes of races that do not fail the test, as the report of a failure prints them."""
+    accept: str | Sequence[str]
+    """The outcomes and the names of the doubts that do not fail the test, as its report prints them."""
     allow_vacuous: bool
-    """Pass even if no calls overlapped, or all of them raised. The default is False."""
+    """Accept all doubts, such as that no calls overlapped. The default is False."""
     strict: bool
-    """Fail if a method that is not excluded was skipped, or never returned. The default is False."""
+    """Also fail if anything is left out that `exclude` does not name. The default is False."""
 
 
 DEFAULT_OPTIONS: Final[Options] = {
@@ -70,7 +71,7 @@ DEFAULT_OPTIONS: Final[Options] = {
 def validate_options(options: Mapping[str, Any]) -> None:
     if unknown := options.keys() - Options.__annotations__.keys():
         raise TypeError(f"there is no option {min(unknown)}; there are {', '.join(Options.__annotations__)}")
-    for name in ("methods", "exclude", "trace", "accept"):
+    for name in ("methods", "exclude", "trace"):
         if isinstance(options.get(name), str | ModuleType):
             raise TypeError(f"{name} must be a list: write {name}=[{options[name]!r}]")
     if not isinstance(seconds := options.get("seconds", 1), int | float) or not seconds > 0:

@@ -30,6 +30,7 @@ from hypothesis.errors import HypothesisException
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
+from dscheck.testing.concurrency.acceptance import parse_acceptance
 from dscheck.testing.concurrency.accounting import ARGUMENTS_REMEDY, FinishedTest
 from dscheck.testing.concurrency.budget import Budget, OutOfTime, Work, convert_runs
 from dscheck.testing.concurrency.checking.linearization import Criterion
@@ -84,6 +85,8 @@ _DEFAULT_SECONDS: Final = 7.0
 _USUAL_MEMBERS: Final = 12
 """With more members, the default budget grows in proportion."""
 _MAX_DEFAULT_SECONDS: Final = 17.5
+_COVERING_SECONDS: Final = 120.0
+"""A test without `seconds` gets up to this much more, for the pairs of methods that are still uncovered."""
 _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search, by `settings` or `schedules`."""
 _MIN_PROGRAMS: Final = 20
@@ -118,7 +121,8 @@ class _Phase(NamedTuple):
 def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
     validate_options(options)
     check_strictness(strict=options.get("strict", False), allow_vacuous=options.get("allow_vacuous", False))
-    accepted = [parse_outcome(entry) for entry in options.get("accept", ())]
+    acceptance = parse_acceptance(options.get("accept", ()))
+    accepted = [parse_outcome(entry) for entry in acceptance.outcomes]
 
     @wraps(test)
     def run(*args: Any, **fixtures: Any) -> None:
@@ -132,7 +136,7 @@ def build_test(criterion: Criterion, test: Test, options: Options) -> Test:
             ):
                 scope = TraceScope(patcher.patch_package)
                 subject = Subject(partial(test, *args, **fixtures), scope, work=work)
-                runner = _TestRunner(criterion, test, subject, options, accepted)
+                runner = _TestRunner(criterion, test, subject, options, accepted, acceptance.doubts)
                 result = runner.run(vars(run).get(EXAMPLES_ATTRIBUTE, []))
                 if isinstance(result, str):
                     vars(run)[SUMMARY_ATTRIBUTE] = result
@@ -154,7 +158,9 @@ class _TestRunner:
         subject: Subject,
         given_options: Options,
         accepted: Sequence[RaceOutcome],
+        accepted_doubts: tuple[str, ...],
     ) -> None:
+        self._accepted_doubts = accepted_doubts
         options = self._options = DEFAULT_OPTIONS | given_options
         # If the user has set the size of the search, in the options or by a Hypothesis profile with more than
         # its default of 100 examples, the usual budget should not cut it short.
@@ -204,6 +210,14 @@ class _TestRunner:
             self._subject.work.limit_time(self._seconds)
         return self._seconds - before
 
+    def _prolong(self) -> float:
+        """Return the further seconds for uncovered pairs. There are none if the user chose the budget."""
+        if "seconds" in self._options:
+            return 0.0
+        work = self._subject.work
+        work.limit_time(work.measure() + _COVERING_SECONDS)
+        return _COVERING_SECONDS
+
     def _examine(self, previous: Any, instance: Any) -> None:
         """Find the members of the object, and the code to trace. `previous` is an earlier instance."""
         options, subject = self._options, self._subject
@@ -245,7 +259,9 @@ class _TestRunner:
             rows = self._finish(phases).describe_search(stop_reason)
             self._improve_failures()
             attributes = [name for name in self._members if is_data(self._instance, name)]
-            return build_failure(self._name, self._subject, self._criterion, findings, rows, attributes)
+            return build_failure(
+                self._name, self._subject, self._criterion, findings, rows, attributes, self._accepted_doubts
+            )
         with suppress(OutOfTime):
             self._redo_lazy_initialization(phases)
         return self._finish(phases).summarize()
@@ -329,6 +345,7 @@ class _TestRunner:
             composition=self._composition,
             members=self._members,
             options=self._options,
+            accepted_doubts=self._accepted_doubts,
             subject=self._subject,
             calls=self._calls,
             checker=self._checker,
@@ -348,6 +365,7 @@ class _TestRunner:
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")
 
     def _run_stages(self, phases: Sequence[_Phase], examples: Sequence[Program]) -> None:
+        self._coverage = []
         for phase in phases:
             self._check_examples(phase, examples, self._seconds / len(phases))
         self._coverage = list(self._enumerate(phases))
@@ -451,7 +469,9 @@ class _TestRunner:
         work, extension = self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS)
         budget = Budget(work, min(seconds, convert_runs(runs)))
         self._enter(phase, search.shrink)
-        return search.run(budget, Budget(work, budget.remaining + extension), self._raise_budget)
+        return search.run(
+            budget, Budget(work, budget.remaining + extension), self._raise_budget, self._prolong
+        )
 
     def _check_self_pairs(self, phase: _Phase, seconds: float) -> None:
         self._enter(phase)

@@ -10,6 +10,7 @@ The scheduler and the search are those of `concurrency/scheduling/`, whose terms
 * `decorator`, `options`: the public entry points.
 * `search`: runs the serial orders and then the schedules, and confirms a failure.
 * `exploration`, `reduction`: choose the schedules.
+* `real_sleeps`: chooses those that are repeated for the database's clock.
 * `execution/`: runs the body once.
 * `databases/`: turns requests into steps, and saves, reads and restores data.
 * `programs/`: servers and commands in other processes.

@@ -6,15 +6,16 @@ import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from math import inf
+from textwrap import shorten
 
-from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.simplifications import list_relevant
+from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.objects.object_graph import is_trusted
-from dscheck.testing.handlers.comparison.effects import Effect
 from dscheck.testing.handlers.comparison.outcomes import Outcome
-from dscheck.testing.handlers.databases.base import Store, Trait
+from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
@@ -22,17 +23,21 @@ from dscheck.testing.handlers.programs.program import Program, running_programs
 from dscheck.testing.summaries import require_nonvacuous
 
 _CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to the server itself"
+_SCHEDULE_IT = "if that is a database, pass it to @interleavings and use db.url; otherwise use a test double"
 _WAIT_LONGER = "if a program works long after its response, raise max_sleep="
 
 
 class Coverage:
     def __init__(self, scenario: Scenario) -> None:
-        self.warnings: dict[str, None] = {}
+        self._doubts: dict[Doubt, None] = {}
+        """The doubts that some run has caused."""
         self._other_servers: set[str] = set()
         self._programs: set[Program] = set()
         self._scenario = scenario
         self._skipped_request = ""
         """Describes a request that only the first run has made, as when it fills a cache."""
+        self._has_library_setup = False
+        """Whether the first run has made more requests, as when a library sets up its connections."""
         self.restart()
 
     def restart(self) -> None:
@@ -51,23 +56,24 @@ class Coverage:
         """By the label of each handler."""
         self._used: set[Store | None] = set()
         self.assumptions: set[str] = set()
-        self._has_overlap = self._has_returned = self._has_threads = False
+        self._has_overlap = self._has_threads = False
+        self._errors: dict[str, BaseException] = {}
+        """By the label of each handler, its latest exception."""
+        self._returned: set[str] = set()
+        """The labels of the handlers that have ended without one."""
 
     def note_bypasses(self, record: RunRecord) -> None:
-        """Refuse a test whose requests go past the relay, before further runs repeat them.
-
-        Without a database, the test does not expect requests to be scheduled, and only gets a warning.
-        """
-        self._other_servers |= record.other_servers
-        if self._other_servers and self._scenario.stores and not self._scenario.options.allow_vacuous:
-            raise DscheckError(
-                f"no verdict: {self._describe_bypass()}. If that is a database, pass it to @interleavings "
-                "and connect to db.url. Otherwise use a test double, or pass allow_vacuous=True"
-            )
+        """Refuse a test whose requests go past the relay, before further runs repeat them."""
+        if not record.other_servers <= self._other_servers:
+            self._other_servers |= record.other_servers
+            account = Account(untested=(self._describe_bypass(),))
+            if (account + self._build_choices()).open_doubts:
+                raise DscheckError(f"no verdict: {account.untested[0]}; {account.advice}")
         for program in record.programs - self._programs:
             self._note_program(program)
-        for file in record.unsure_files:
-            self.warnings[f"handlers may have changed {file}, which is not scheduled"] = None
+        for file in sorted(record.unsure_files):
+            reason = f"handlers may have changed {file}, which is not scheduled"
+            self._doubts[Doubt(reason, _SCHEDULE_IT, name="unscheduled-file")] = None
 
     def _note_program(self, program: Program) -> None:
         self._programs.add(program)
@@ -76,11 +82,14 @@ class Coverage:
         sockets = program.list_sockets()
         for local, remote in sorted(sockets.connected):
             if sockets.listening.isdisjoint((local, remote)) and remote not in get_relay().ports:
-                self.warnings[f"{program.name} is connected to port {remote}, which is not scheduled"] = None
+                reason = f"{program.name} is connected to port {remote}, which is not scheduled"
+                self._doubts[Doubt(reason, _SCHEDULE_IT, name="unscheduled-port")] = None
 
     def compare_repetition(self, first: RunRecord, second: RunRecord) -> None:
-        repeated = {event.location for event in second.events}
-        if once := [event for event in first.events if event.store and event.location not in repeated]:
+        requests, repeated = ([event for event in run.events if event.store] for run in (first, second))
+        self._has_library_setup = len(requests) > len(repeated)
+        places = {event.call_sites or event.location for event in repeated}
+        if once := [event for event in requests if (event.call_sites or event.location) not in places]:
             self._skipped_request = (
                 f"only the first run made the request at {once[0].location}, so no schedule has it; reset "
                 "what that fills in the test's body"
@@ -97,32 +106,41 @@ class Coverage:
         self.schedules += 1
         self._has_overlap |= record.has_overlap
         self._has_threads |= record.had_threads
-        self._has_returned |= any(handler.error is None for handler in record.handlers.values())
+        for handler in record.handlers.values():
+            if handler.error is None:
+                self._returned.add(handler.label)
+            elif not handler.fault:
+                self._errors[handler.label] = handler.error
         self.has_random_choice |= any(inputs.has_random_choice for inputs in record.inputs)
         self.assumptions |= record.assumptions
         if record.had_timeout:
             self.assumptions.add("no race needs a timeout to expire while other code can run")
         for program in record.late_programs | record.silent_programs:
             self._unsteady_program = program.name
-        for store in self._scenario.stores:
-            if record.reads_stopped_clock:
-                store.note(Trait.STOPPED_CLOCK)
-            for text, is_warning in list_relevant(store):
-                if is_warning:
-                    self.warnings[text] = None
-                else:
-                    self.assumptions.add(text)
+        self._note_simplifications()
         self._used.update(event.store for event in record.events)
         self._requests.update({handler.label: handler.requests for handler in record.handlers.values()})
         if record.fault:
             self._faults[record.fault] += 1
 
+    def _note_simplifications(self) -> None:
+        for store in self._scenario.stores:
+            for text, doubt_name in list_relevant(store):
+                if doubt_name:
+                    self._doubts[Doubt(text, name=doubt_name)] = None
+                else:
+                    self.assumptions.add(text)
+
     def note_complete(self, preemptions: float) -> None:
         self.complete_preemptions = max(self.complete_preemptions, preemptions)
 
-    def summarize(self, comparison: Sequence[str]) -> str:
-        """Return the summary of a pass. Raises DscheckError if the test could not have failed."""
-        options = self._scenario.options
+    def summarize(self, comparison: Sequence[str], compared: Account) -> str:
+        """Return the summary of a pass. Raises DscheckError if the test has a doubt that is not accepted.
+
+        `comparison` has the rows that describe the comparison with the serial orders, and `compared` is its
+        account.
+        """
+        self._note_simplifications()
         self.assumptions.update(self._scenario.scope.module_state.list_assumptions())
         for program in self._programs:
             self.assumptions.update(program.list_assumptions())
@@ -136,14 +154,18 @@ class Coverage:
             self.assumptions.add(f"no race needs other random values ({plural(self.seeds, 'seed')} tried)")
         for name in self._scenario.fixtures.list_too_large():
             self.assumptions.add(f"runs do not change `{name}`, which is too large to be restored")
+        if self._has_library_setup and not self._skipped_request:
+            self.assumptions.add("no race needs the requests that a library made only on its first use")
         if self._scenario.fixtures.generators:
             self.assumptions.add("no race needs other values from the random generators in fixtures")
-        account = Account(
-            exercised=(Exercise("schedule", self.schedules),),
-            untested=tuple(self._list_doubts()),
-            warnings=tuple(self._list_warnings()),
-            allow_vacuous=options.allow_vacuous,
-            strict=options.strict,
+        account = (
+            self._build_choices()
+            + compared
+            + Account(
+                exercised=(Exercise("schedule", self.schedules),),
+                left_out=tuple(self._list_omissions()),
+                untested=(*self._list_vacuity(), *self._doubts, *self._list_gaps()),
+            )
         )
         require_nonvacuous(self._scenario.name, account)
         rows = [
@@ -156,14 +178,19 @@ class Coverage:
                 ("accepted", f"{entry} ({plural(count, 'schedule')})")
                 for entry, count in self.accepted.items()
             ),
-            *(("assumed", text) for text in sorted(self.assumptions)),
-            *(
-                ("warning", text)
-                for text in (*account.warnings, *(doubt.reason for doubt in account.untested))
-            ),
+            *(("assumed", text) for text in sorted({*self.assumptions, *account.assumptions})),
+            *(row for row in account.rows() if row[0] in ("left out", "unused")),
+            *account.doubt_rows(),
         ]
         headline = f"{plural(self.schedules, 'schedule')} passed, {self._describe_completeness()}"
         return "\n".join([headline, *(f"  {title:<9} {text}" for title, text in rows)])
+
+    def _build_choices(self) -> Account:
+        """Return an account with only the user's choices about doubts."""
+        options = self._scenario.options
+        return Account(
+            accepted=options.accept.doubts, allow_vacuous=options.allow_vacuous, strict=options.strict
+        )
 
     def _describe_completeness(self) -> str:
         preemptions = inf if self.is_reduction_complete else self.complete_preemptions
@@ -175,8 +202,6 @@ class Coverage:
 
     def _describe_reduction(self) -> str:
         covered = int(self.complete_preemptions)
-        if covered < 1:
-            return "handlers do not race through memory, files or the clock; preemptions=1 tries every switch"
         return f"no race through memory, files or the clock needs over {plural(covered, 'preemption')}"
 
     def _describe_untraced_code(self) -> str:
@@ -188,13 +213,21 @@ class Coverage:
             text += f"; trace={suspects} also switches threads in those modules"
         return text
 
-    def _describe_bypass(self) -> str:
-        return f"handlers sent requests to {', '.join(sorted(self._other_servers))}, which were not scheduled"
+    def _describe_bypass(self) -> Doubt:
+        reason = (
+            f"handlers sent requests to {', '.join(sorted(self._other_servers))}, which were not scheduled"
+        )
+        return Doubt(reason, _SCHEDULE_IT, name="unscheduled-requests")
 
-    def _list_doubts(self) -> Iterator[Doubt]:
+    def _list_vacuity(self) -> Iterator[Doubt]:
+        """Yield the reasons why no schedule could have failed."""
         scenario = self._scenario
         if not self._requests:
-            yield Doubt("the test never called concurrently()", "pass its handlers to that function")
+            yield Doubt(
+                "the test never called concurrently()",
+                "pass its handlers to that function",
+                name="no-handlers",
+            )
             return
         remedy = self._skipped_request or _CONNECT
         if self._programs:
@@ -202,14 +235,28 @@ class Coverage:
         if unused := [store.name for store in scenario.stores if store not in self._used]:
             if unused[0] == "sqlite" and self._programs:
                 remedy = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
-            yield Doubt(f'no request of a handler reached database("{unused[0]}")', remedy)
+            yield Doubt(
+                f'no request of a handler reached database("{unused[0]}")',
+                remedy,
+                name=name_doubt("unused-database", unused[0]),
+            )
         elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
-            yield Doubt(f"no request of {idle[0]} reached a database", remedy)
+            yield Doubt(
+                f"no request of {idle[0]} reached a database", remedy, name=name_doubt("no-request", idle[0])
+            )
         elif not self._has_overlap and not (self._faults and len(self._requests) == 1):
-            yield Doubt("the handlers never overlapped", self._advise_on_overlap())
+            yield Doubt("the handlers never overlapped", self._advise_on_overlap(), name="no-overlap")
         elif scenario.options.has_faults and not self._faults:
             remedy = "only async handlers can be cancelled" if scenario.options.cancel else "raise schedules="
-            yield Doubt("no schedule had a fault", remedy)
+            yield Doubt("no schedule had a fault", remedy, name="no-fault")
+        for label, error in self._errors.items():
+            # Beside a handler that succeeds, one may be meant to be refused.
+            if label not in self._returned and not (self._returned and _is_deliberate(error)):
+                yield Doubt(
+                    f"{label} raised an exception in every schedule, such as {shorten(repr(error), 160)}",
+                    "let it succeed in some order",
+                    name=name_doubt("always-raised", label),
+                )
 
     def _advise_on_overlap(self) -> str:
         if len(self._requests) == 1:
@@ -222,31 +269,57 @@ class Coverage:
             return "a blocking driver stops all tasks, so use plain functions or an async driver"
         return "tasks switch only where they wait, so let test doubles `await asyncio.sleep(0)`"
 
-    def _list_warnings(self) -> Iterator[str]:
-        yield from self.warnings
+    def _list_gaps(self) -> Iterator[Doubt]:
+        """Yield the reasons why the schedules may have missed a race."""
+        options = self._scenario.options
         if self._skipped_request:
-            yield self._skipped_request
+            yield Doubt(self._skipped_request, name="first-run-request")
         if self._other_servers:
             yield self._describe_bypass()
         for name in sorted(self._scenario.fixtures.unrestored):
-            yield f"runs have changed `{name}`, which cannot be restored; create it in the test's body"
-        if self._requests and not self._has_returned:
-            yield "every handler raised an exception in every schedule"
-        wanted = self._scenario.options.preemptions or 1
-        if self._unsteady_program:
-            yield (
-                f"{self._unsteady_program} waited for something that dscheck cannot see, such as a "
-                "timer or another service, so some orders were not tried"
+            yield Doubt(
+                f"runs have changed `{name}`, which cannot be restored",
+                "create it in the test's body",
+                name=name_doubt("unrestored-fixture", name),
             )
-        elif not self.is_repeatable:
-            yield "the same schedule took different steps; create caches, pools and threads in the test"
-        elif self.complete_preemptions < wanted and not self.is_reduction_complete:
-            yield f"not all schedules with {plural(wanted, 'preemption')} were run; raise schedules="
-        for entry in self._scenario.options.accept:
+        if self._unsteady_program:
+            return
+        if not self.is_repeatable:
+            yield Doubt(
+                "the same schedule took different steps",
+                "create caches, pools and threads in the test's body",
+                name="unrepeatable-schedules",
+            )
+        elif (options.preemptions or not options.schedules) and (
+            reason := self._describe_missing_schedules()
+        ):
+            remedy = "raise schedules=" if options.schedules else "preemptions=1 runs them all"
+            yield Doubt(reason, remedy, name="unfinished-preemptions")
+
+    def _describe_missing_schedules(self) -> str:
+        wanted = self._scenario.options.preemptions or 1
+        is_missing = self.complete_preemptions < wanted
+        return f"not all schedules with {plural(wanted, 'preemption')} were run" if is_missing else ""
+
+    def _list_omissions(self) -> Iterator[Omission]:
+        options = self._scenario.options
+        if self._unsteady_program:
+            reason = f"{self._unsteady_program} waited for something that dscheck cannot see, such as a timer"
+            yield Omission("some orders", 1, reason, name="unsteady-program")
+        elif options.schedules and not options.preemptions and (reason := self._describe_missing_schedules()):
+            what = f"the schedules beyond schedules={options.schedules}"
+            yield Omission(what, 1, reason, "raise schedules=", name="sampled-schedules")
+        for entry in options.accept.outcomes:
             if entry not in self.accepted:
-                yield f"no schedule had the accepted outcome {entry!r}"
+                reason = "no schedule had this outcome"
+                yield Omission(f"accept={entry!r}", 1, reason, "remove it", name="unused-accept")
+
+
+def _is_deliberate(error: BaseException) -> bool:
+    frame = last_user_frame(error)
+    return bool(frame and frame.line and frame.line.startswith("raise "))
 
 
 def _shows_anything(outcome: Outcome) -> bool:
-    has_call = any(call.effect is not Effect.HARMLESS for call in outcome.calls)
+    has_call = any(not call.is_harmless for call in outcome.calls)
     return has_call or outcome.tables != outcome.initial or not set(outcome.results.values()) <= {None}

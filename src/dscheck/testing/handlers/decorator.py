@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial, wraps
 from types import ModuleType
 from typing import Any
 
 from dscheck.common.errors import DscheckError
+from dscheck.testing.concurrency.acceptance import parse_acceptance
 from dscheck.testing.handlers.databases.base import Database
 from dscheck.testing.handlers.execution.run import Run
 from dscheck.testing.handlers.options import InterleavingOptions, parse_replay
@@ -23,7 +24,7 @@ def interleavings(
     cancel: bool = False,
     compare: bool = True,
     ignore: Sequence[str] = (),
-    accept: Sequence[str] = (),
+    accept: str | Iterable[str] = (),
     trace: Sequence[str | ModuleType] = (),
     schedules: int | None = None,
     preemptions: int | None = None,
@@ -34,9 +35,8 @@ def interleavings(
     """Run a test once for each interleaving of the handlers that it passes to `concurrently`.
 
     The test fails on an assertion, on an exception, on a hang, or if the results and the final data match no
-    serial order of the handlers. The calls of mocks and Django's mails are compared too: an extra payment or
-    mail fails, and other differences get a warning. The test may be `async def`, and may take fixtures, which
-    are set up only once.
+    serial order of the handlers. The calls of mocks and Django's mails are compared too. The test may
+    be `async def`, and may take fixtures, which are set up only once.
 
     Args:
         *databases: Handlers switch at their requests to these, and each run starts from the same data.
@@ -47,19 +47,19 @@ def interleavings(
         cancel: Without a database, let one async handler be cancelled wherever it waits.
         compare: Whether to compare with the serial orders.
         ignore: The tables, `table.column`s, Redis keys and mocks not to compare. `*` matches any text.
-        accept: The known outcomes that do not fail the test, as the report of a failure prints them.
+        accept: The outcomes and the names of the doubts that do not fail the test, as its report prints them.
         trace: Without a database, the modules of the standard library in which threads may switch too.
-        schedules: The most schedules to run. The default is 300, or 2,000 without a database, and up to five
+        schedules: The most schedules to run. The default is 300, or 2,000 without a database, and up to 20
             times as many if those with one preemption need it.
         preemptions: Run all schedules with up to this many preemptions, and no others.
         replay: A schedule from a report, to run before the others.
-        allow_vacuous: Pass even if the handlers never overlapped, made no request, or used another server.
-        strict: Fail instead of passing with a warning.
+        allow_vacuous: Accept all doubts, such as that the handlers never overlapped.
+        strict: Also fail if the schedules are a sample, or a value or an entry of an option is left out.
 
     Raises:
         TypeError: If an option is invalid.
         AssertionError: From the test, if a schedule fails.
-        DscheckError: From the test, if it cannot be run or has tested nothing.
+        DscheckError: From the test, if it cannot be run, or has a doubt that is not accepted.
     """
     __tracebackhide__ = True
     options = InterleavingOptions(
@@ -69,7 +69,7 @@ def interleavings(
         cancel=cancel,
         compare=compare,
         ignore=ignore,
-        accept=accept,
+        accept=parse_acceptance(accept),
         trace=trace,
         schedules=schedules,
         preemptions=preemptions,

@@ -6,13 +6,17 @@ conflict, and is then complete for any number of preemptions. So they take turns
 
 1. the bounded search up to one preemption, if that needs few schedules;
 2. the reduction;
-3. if that is complete, a few more schedules for races in memory; otherwise the whole bounded search.
+3. all remaining schedules with one preemption;
+4. the whole bounded search, unless the reduction is complete.
+
+The reduction sees only requests. If another schedule gives an outcome that it lacks, the handlers also
+interact in some other way, such as through memory, and it does not count as complete.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from math import inf
 from typing import Any, Final, NamedTuple
@@ -24,6 +28,7 @@ from dscheck.testing.concurrency.scheduling.schedules import (
     Schedule,
     explore_schedules,
 )
+from dscheck.testing.handlers.comparison.values import format_tree, mask_text
 from dscheck.testing.handlers.coverage import Coverage
 from dscheck.testing.handlers.databases.footprints import NOTHING
 from dscheck.testing.handlers.execution.records import RunRecord
@@ -35,9 +40,10 @@ _DATABASE_SCHEDULES: Final = 300
 _MEMORY_SCHEDULES: Final = 2_000
 _DEEP_SCHEDULES: Final = 200
 """This many of `_MEMORY_SCHEDULES` are chosen by PCT."""
-_SINGLE_PREEMPTION_FACTOR: Final = 5
+_SINGLE_PREEMPTION_FACTOR: Final = 20
+"""The schedules with one preemption may exceed the default number by this factor."""
 _FEW_SCHEDULES: Final = 40
-"""Beside a complete reduction, so many schedules look for races in memory."""
+"""If the single preemptions fit into so many schedules, the rest of these get more preemptions."""
 
 Check = Callable[[Choices, bool], RunRecord]
 """Runs and checks a schedule. The second argument is whether to record its segments."""
@@ -55,6 +61,7 @@ class _Result(NamedTuple):
     choices: Choices
     places: Sequence[str]
     segments: Sequence[Segment] | None
+    outcome: Hashable
 
 
 class Exploration:
@@ -79,7 +86,7 @@ class Exploration:
                 self._search_bounded(**self._size_search())
 
     def _reduce(self) -> bool:
-        """Return whether the reduction is complete."""
+        """Return whether no further search is needed."""
         budget = self._options.schedules or _DATABASE_SCHEDULES
         few = self._options.schedules or _FEW_SCHEDULES
         self._needs_segments = True
@@ -88,23 +95,38 @@ class Exploration:
         is_short = sum(1 + len(list(result.choices.extend_schedule())) for result in serial) <= few
         if is_short:
             self._search_bounded(max_runs=budget, bound=1)
-        reduction = Reduction(lambda schedule: self._run(self._create(schedule)).segments)
+        outcomes: set[Hashable] = set()
+
+        def run_reduced(schedule: Schedule) -> Sequence[Segment] | None:
+            result = self._run(self._create(schedule))
+            outcomes.add(result.outcome)
+            return result.segments
+
+        reduction = Reduction(run_reduced)
         if not reduction.explore(budget) or not self._coverage.is_repeatable:
             return False
         self._needs_segments = False
-        needed, optional = _list_late_replies(serial)
-        for schedule in needed:
-            self._run(self._create(schedule))
+        for schedule in _list_late_replies(serial):
+            run_reduced(schedule)
+        if not self._run_single_preemptions():
+            return True  # the whole bounded search would end at the same limit
+        if is_short:
+            with suppress(_BudgetSpent):
+                self._search_bounded(max_runs=few, bound=sys.maxsize)
+        if any(result.outcome not in outcomes for result in self._results.values()):
+            return False
         self._coverage.is_reduction_complete = True
         if reduction.has_skipped_timer:
             self._coverage.assumptions.add(
                 f"no race needs a timer of over {DISTANT_SECONDS} s that the test has set, such as a pool's"
             )
-        if is_short:
-            self._search_bounded(max_runs=few, bound=sys.maxsize)
-        for schedule in optional[:few]:
-            self._run(self._create(schedule))
         return True
+
+    def _run_single_preemptions(self) -> bool:
+        """Return whether all of them have run."""
+        limit = self._options.schedules or _DATABASE_SCHEDULES * _SINGLE_PREEMPTION_FACTOR
+        self._search_bounded(max_runs=limit, bound=1)
+        return self._coverage.complete_preemptions >= 1
 
     def _size_search(self) -> dict[str, Any]:
         options = self._options
@@ -142,7 +164,8 @@ class Exploration:
         has_new_names = len(self._scenario.scope.written_names) > self._known_names
         if has_new_names or (record.has_moved_rows and self._scenario.keeps_row_order):
             raise StepsChanged
-        result = self._results[choices.schedule] = _Result(choices, record.places, record.segments)
+        result = _Result(choices, record.places, record.segments, _classify_outcome(record))
+        self._results[choices.schedule] = result
         if not self._repeats_parent(result):
             self._coverage.is_repeatable = False
             if self._may_restart:
@@ -159,17 +182,23 @@ class Exploration:
         return has_same_options and parent.places[:end] == result.places[:end]
 
 
-def _list_late_replies(serial: Sequence[_Result]) -> tuple[list[Schedule], list[Schedule]]:
-    """Return the schedules that delay the reply to a conflicting request, which the reduction leaves out.
+def _classify_outcome(record: RunRecord) -> Hashable:
+    """Return a value that is equal for runs whose outcomes differ only in ids, times and the like."""
+    if record.outcome.serial_match is not None:
+        return record.outcome.serial_match
+    results = record.outcome.results.items()
+    return frozenset((label, mask_text(format_tree(one), keeps_small_numbers=True)) for label, one in results)
 
-    The first list is needed: there the handler may then release a lock without a step, as by disconnecting.
-    The second matters only to its memory, as when it fills a cache with a stale value.
+
+def _list_late_replies(serial: Sequence[_Result]) -> list[Schedule]:
+    """Return the schedules that the reduction needs in addition, since it delays no reply.
+
+    After the reply to a conflicting request, a handler may release a lock without a step, as by
+    disconnecting.
     """
     needed: list[Schedule] = []
-    optional: list[Schedule] = []
     for result in serial:
-        by_choice = {segment.reply_choice: segment for segment in list_conflicting(result.segments or ())}
-        for schedule in result.choices.extend_schedule():
-            if segment := by_choice.get(schedule[-1][0]):
-                (optional if segment.rest == NOTHING else needed).append(schedule)
-    return needed, optional
+        segments = list_conflicting(result.segments or ())
+        choices = {segment.reply_choice for segment in segments if segment.rest != NOTHING}
+        needed += (schedule for schedule in result.choices.extend_schedule() if schedule[-1][0] in choices)
+    return needed

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import linecache
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 from traceback import walk_tb
 from typing import Final
@@ -19,23 +20,28 @@ _MAX_MESSAGE_LINES: Final = 5
 class Failure:
     headline: str
     lines: list[str]
-    entry: str = ""
-    """The line for `accept=`. An assertion or a hang has none."""
+    entries: Sequence[str] = ()
+    """The lines for `accept=`, which needs all of them. An assertion or a hang has none."""
     is_difference: bool = False
-    is_warning: bool = False
-    """Whether it may be harmless, and so fails only a strict test."""
+
+    def is_accepted(self, accepted: Container[str]) -> bool:
+        return bool(self.entries) and all(entry in accepted for entry in self.entries)
 
 
 def describe_difference(difference: Difference) -> Failure:
     headline = "No serial order of the handlers gives this outcome"
-    return Failure(headline, list(difference.lines), difference.entry, is_difference=True)
+    return Failure(headline, list(difference.lines), [difference.entry], is_difference=True)
 
 
-def describe_calls(difference: CallDifference, record: RunRecord) -> Failure:
-    # After a fault, correct code may repeat a call, for a receiver that expects that.
-    is_warning = not difference.is_harmful or record.fault is not None
-    headline = "No serial order of the handlers makes these calls"
-    return Failure(headline, difference.lines, difference.entry, is_difference=True, is_warning=is_warning)
+def describe_calls(
+    differences: Sequence[CallDifference], record: RunRecord, accepted: Container[str]
+) -> Failure:
+    """The entry after a fault names it, so that accepting a retry's second call accepts no race."""
+    suffix = f" after {record.fault}" if record.fault else ""
+    by_entry = {one.entry if one.entry in accepted else one.entry + suffix: one for one in differences}
+    new = {entry: one for entry, one in by_entry.items() if entry not in accepted} or by_entry
+    lines = [line for difference in new.values() for line in difference.lines]
+    return Failure("No serial order of the handlers makes these calls", lines, list(new), is_difference=True)
 
 
 def find_failure(record: RunRecord) -> Failure | None:
@@ -58,7 +64,7 @@ def find_failure(record: RunRecord) -> Failure | None:
     for handler in raising:
         if handler.error is error:
             entries = {f"{other.name} raises {type(other.error).__name__}" for other in raising}
-            return Failure(f"{handler.label} raises {kind}{place}", lines, "; ".join(sorted(entries)))
+            return Failure(f"{handler.label} raises {kind}{place}", lines, ["; ".join(sorted(entries))])
     return Failure(f"{kind} is raised{place}", lines)
 
 

@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import NamedTuple
 
 from dscheck.common.account import check_strictness
+from dscheck.testing.concurrency.acceptance import Acceptance
 from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.databases.base import Database
 
@@ -45,7 +46,7 @@ class InterleavingOptions:
     cancel: bool
     compare: bool
     ignore: Sequence[str]
-    accept: Sequence[str]
+    accept: Acceptance
     trace: Sequence[str | ModuleType]
     schedules: int | None
     preemptions: int | None
@@ -60,7 +61,7 @@ class InterleavingOptions:
             raise TypeError("interleavings needs parentheses: write @interleavings() or @interleavings(db)")
         if not all(isinstance(database, Database) for database in self.databases):
             raise TypeError('interleavings takes databases: write db = database("postgres"), and pass db')
-        for name, entries in (("ignore", self.ignore), ("accept", self.accept), ("trace", self.trace)):
+        for name, entries in (("ignore", self.ignore), ("trace", self.trace)):
             if isinstance(entries, str | ModuleType):
                 raise TypeError(f"{name} must be a list: write {name}=[{entries!r}]")
         for name, count in (("schedules", self.schedules), ("preemptions", self.preemptions)):

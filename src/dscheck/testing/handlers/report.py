@@ -17,6 +17,7 @@ from textwrap import wrap
 from traceback import format_exception, walk_tb
 from typing import Final
 
+from dscheck.common.redaction import mask
 from dscheck.common.text import escape_lines
 from dscheck.testing.concurrency.checking.interleaving import SWITCH_NOTE, format_interleaving
 from dscheck.testing.concurrency.scheduling.actors import Actor
@@ -45,8 +46,8 @@ _LONG_COLUMN_LIST: Final = re.compile(r"^SELECT ((?:(?! FROM ).){40,}) FROM ", r
 
 class InterleavingFailed(AssertionError):  # noqa: N818 - it names a finding
     def __init__(self, text: str, details: str = "") -> None:
-        super().__init__(escape_lines(text))
-        self.dscheck_details = escape_lines(details)
+        super().__init__(escape_lines(mask(text)))
+        self.dscheck_details = escape_lines(mask(details))
 
 
 def build_report(
@@ -75,7 +76,7 @@ def build_report(
         lines.append("This needs no race: the handlers ran one after the other.")
     else:
         lines.append(f'To run this schedule first, give @interleavings replay="{replay}".')
-    if failure.entry:
+    if failure.entries:
         lines.append(_advise_to_accept(failure))
     if record.error is not None:
         details += "\n\n" + "".join(format_exception(record.error))
@@ -97,17 +98,8 @@ def _mark_raising_lines(lines: Sequence[ExecutedLine], handlers: Iterable[Handle
     return marked
 
 
-def build_warning(failure: Failure, record: RunRecord) -> str:
-    """Return one line about a difference that may be harmless."""
-    summary, *calls = failure.lines
-    cause = f"after {record.fault}, " if record.fault else ""
-    return (
-        f"{cause}{summary}: {'; '.join(calls)}. strict=True shows the schedule. {_advise_to_accept(failure)}"
-    )
-
-
 def _advise_to_accept(failure: Failure) -> str:
-    return f"If this outcome does no harm, add accept=[{json.dumps(failure.entry, ensure_ascii=False)}]."
+    return f"If this outcome does no harm, add accept={json.dumps(failure.entries, ensure_ascii=False)}."
 
 
 def _format_abridged(events: Sequence[Event], labels: dict[Actor, str]) -> list[str]:
@@ -183,5 +175,6 @@ def _shorten(text: str, limit: int) -> str:
 
 
 def _wrap(text: str, width: int, indent: str = "") -> list[str]:
+    text = mask(text)  # a secret that is split could not be found later
     lines = wrap(text, width, initial_indent=indent, subsequent_indent=f"{indent}  ", break_on_hyphens=False)
     return lines or [""]

@@ -13,6 +13,7 @@ from math import inf
 from time import sleep
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.budget import RunTooLong, Work
@@ -31,7 +32,7 @@ from dscheck.testing.handlers.comparison.outcomes import is_users_class
 from dscheck.testing.handlers.comparison.serial import SerialOutcomes
 from dscheck.testing.handlers.comparison.times import TICK_SECONDS
 from dscheck.testing.handlers.coverage import Coverage
-from dscheck.testing.handlers.databases.base import open_store
+from dscheck.testing.handlers.databases.base import Trait, open_store
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS, Pace
 from dscheck.testing.handlers.execution.fixtures import Fixtures
@@ -42,7 +43,8 @@ from dscheck.testing.handlers.execution.run import Run, Scenario
 from dscheck.testing.handlers.exploration import Exploration, StepsChanged
 from dscheck.testing.handlers.failures import Failure, describe_calls, describe_difference, find_failure
 from dscheck.testing.handlers.options import InterleavingOptions, Replay
-from dscheck.testing.handlers.report import InterleavingFailed, build_report, build_warning
+from dscheck.testing.handlers.real_sleeps import RealSleeps, list_replies
+from dscheck.testing.handlers.report import InterleavingFailed, build_report
 
 _FURTHER_SEEDS: Final = 10
 _SEEDED_SCHEDULES: Final = 200
@@ -131,8 +133,11 @@ class _Search:
         self._serial = SerialOutcomes(scenario.options.ignore)
         self._orders: dict[Schedule, RunRecord] = {}
         """The serial orders in which all handlers end, with their first runs. In others, one waits."""
-        self._warned: set[str] = set()
-        """The entries of the differences that have got their warning."""
+        self._accepted = scenario.options.accept.outcomes
+        self._sleeps = RealSleeps()
+        self._really_waits = False
+        """Whether the schedules have real sleeps, as far as `_sleeps` can afford them."""
+        self._seeds_with_orders = {0}
         self._difference: _Difference | None = None
         self._has_varied_pace = self._has_later_probes = False
         self._runs = self._seed = 0
@@ -146,6 +151,8 @@ class _Search:
         try:
             if not self._difference:
                 self._explore()
+            if not self._difference:
+                self._repeat_with_real_sleeps()
         except DscheckError, RunTooLong:
             if not self._difference:
                 raise
@@ -159,17 +166,26 @@ class _Search:
         if module_state.undone:  # code after the test may rely on its lazy initialization
             module_state.stop_undoing()
             self._execute(Choices())
-        comparison = []
-        if self._options.compare and self._orders:
-            subject = "" if self._options.databases else "only results, "
-            orders = plural(len(self._orders), "serial order")
-            comparison = [f"{subject}with {orders}", *self._serial.list_liberties()]
-            self._coverage.note_serial_outcomes(record.outcome for record in self._orders.values())
-            self._coverage.assumptions.update(self._serial.list_assumptions())
-            self._coverage.warnings |= dict.fromkeys(self._serial.list_warnings())
-        elif self._options.compare:
-            self._coverage.warnings["nothing was compared, since every serial order hangs"] = None
-        return self._coverage.summarize(comparison)
+        if self._sleeps.timed_runs:
+            for store in self._scenario.stores:
+                store.note(Trait.STOPPED_CLOCK)
+        return self._summarize()
+
+    def _summarize(self) -> str:
+        if not self._options.compare:
+            return self._coverage.summarize([], Account())
+        if not self._orders:
+            doubt = Doubt(
+                "nothing was compared, since every serial order hangs",
+                "if the handlers are meant to wait for each other, pass compare=False and assert the results",
+                name="no-serial-order",
+            )
+            return self._coverage.summarize([], Account(untested=(doubt,)))
+        subject = "" if self._options.databases else "only results, "
+        orders = plural(len(self._orders), "serial order")
+        comparison = [f"{subject}with {orders}", *self._serial.list_liberties()]
+        self._coverage.note_serial_outcomes(record.outcome for record in self._orders.values())
+        return self._coverage.summarize(comparison, self._serial.build_account())
 
     def _replay(self, replay: Replay) -> None:
         self._fires_due_timers = replay.fires_due_timers
@@ -245,12 +261,7 @@ class _Search:
     def _check_serial_run(self, record: RunRecord) -> None:
         """Report the failure of a serial order, unless a handler may have waited for a later one."""
         failure = find_failure(record)
-        if (
-            failure
-            and not record.waiting
-            and not record.seconds
-            and failure.entry not in self._options.accept
-        ):
+        if failure and not record.waiting and not record.seconds and not failure.is_accepted(self._accepted):
             raise build_report(failure, record, None)
 
     def _explore(self) -> None:
@@ -266,6 +277,20 @@ class _Search:
                     self._scenario.keeps_row_order = True
                 self._coverage.restart()
 
+    def _repeat_with_real_sleeps(self) -> None:
+        """Leave in `_sleeps.timed_runs` only the runs for which real sleeps would take too long."""
+        self._really_waits, timed_runs = True, self._sleeps.timed_runs
+        for readings, run in list(timed_runs.items()):
+            if self._difference or not self._sleeps.can_afford(run.seconds):
+                continue
+            del timed_runs[readings]
+            if list_replies(self._check(Choices(run.schedule))) != run.replies and not self._difference:
+                timed_runs.clear()
+                self._coverage.restart()
+                self._explore()
+                return
+        self._really_waits = False
+
     def _explore_further_seeds(self) -> None:
         last = self._coverage.schedules + _SEEDED_SCHEDULES
         last = min(last, self._options.schedules or last)
@@ -280,15 +305,32 @@ class _Search:
             raise self._difference.report
         names = self._scenario.scope.written_names
         known_names = set(names)
-        record = self._execute(choices, records_segments=records_segments)
+        really_waits = self._really_waits and self._sleeps.has_time
+        record = self._execute(choices, records_segments=records_segments, really_waits=really_waits)
+        if really_waits:
+            self._sleeps.spend(record)
+        if not self._seed:
+            self._sleeps.add(record, choices.schedule)
         for find, failure in self._list_failures(record):
-            if failure.entry and failure.entry in self._options.accept:
-                self._coverage.accepted[failure.entry] += 1
-            elif not (failure.is_warning and failure.entry in self._warned):
+            if failure.is_accepted(self._accepted):
+                self._coverage.accepted.update(failure.entries)
+            else:
                 # The schedule has its meaning only with the scheduling points of its start.
                 names &= known_names
-                self._confirm(failure, record, choices.schedule, find)
+                self._confirm(failure, record, choices.schedule, find, really_waits=really_waits)
+        self._note_doubtful_fields(record)
         return record
+
+    def _note_doubtful_fields(self, record: RunRecord) -> None:
+        fields = self._serial.find_doubtful_fields(record.outcome)
+        if fields and self._seed not in self._seeds_with_orders:  # they may differ only by their seed
+            self._seeds_with_orders.add(self._seed)
+            for order in self._orders:
+                base = self._execute(Choices(order), is_serial=True)
+                if not base.waiting:
+                    self._add_pattern(base, order)
+            fields = self._serial.find_doubtful_fields(record.outcome)
+        self._serial.doubtful_fields |= fields
 
     def _list_failures(self, record: RunRecord) -> Iterator[tuple[_Finder, Failure]]:
         """Yield what is wrong with a run, each with a function that looks for the like in another run."""
@@ -298,19 +340,14 @@ class _Search:
             return
         if failure := self._find_failure(record):
             yield self._find_failure, failure
-        if self._difference:
-            return
-        for failure in self._compare_calls(record):
-            yield partial(self._find_calls, failure.entry), failure
+        if not self._difference and (failure := self._compare_calls(record)):
+            yield self._compare_calls, failure
 
-    def _compare_calls(self, record: RunRecord) -> list[Failure]:
+    def _compare_calls(self, record: RunRecord) -> Failure | None:
         if not self._orders or record.waiting or record.fault is Fault.CANCELLATION:
-            return []
-        failures = [describe_calls(one, record) for one in self._serial.compare_calls(record.outcome)]
-        return sorted(failures, key=lambda failure: failure.is_warning)
-
-    def _find_calls(self, entry: str, record: RunRecord) -> Failure | None:
-        return next((failure for failure in self._compare_calls(record) if failure.entry == entry), None)
+            return None
+        differences = self._serial.compare_calls(record.outcome)
+        return describe_calls(differences, record, self._accepted) if differences else None
 
     def _find_failure(self, record: RunRecord) -> Failure | None:
         return find_failure(record) or self._compare(record)
@@ -327,40 +364,33 @@ class _Search:
             difference = self._serial.compare(record.outcome)
         return describe_difference(difference) if difference else None
 
-    def _confirm(self, failure: Failure, record: RunRecord, schedule: Schedule, find: _Finder) -> None:
+    def _confirm(
+        self, failure: Failure, record: RunRecord, schedule: Schedule, find: _Finder, *, really_waits: bool
+    ) -> None:
         """Repeat a failing schedule, and report it unless the failure is an effect of the clocks."""
         # A value may depend on the current second. It then differs between serial runs before and after.
         orders = list(self._orders) if failure.is_difference else []
         is_timed = bool(record.skipped_seconds)
-        bases = [self._execute(Choices(order), is_serial=True, is_confirmation=is_timed) for order in orders]
+        waits = is_timed or really_waits
+        bases = [self._execute(Choices(order), is_serial=True, is_confirmation=waits) for order in orders]
         repetition = self._execute(Choices(schedule), is_confirmation=True, records_segments=True)
         for base, order in zip(bases, orders, strict=True):
             self._add_pattern(self._orders[order], order)
             for _ in range(_CONFIRMING_PROBES):
                 self._add_pattern(base, order)
         notes = []
-        if (again := find(repetition)) and again.entry not in self._options.accept:
+        if (again := find(repetition)) and not again.is_accepted(self._accepted):
             if again.headline == failure.headline:
                 failure, record = again, repetition
         elif record.has_moved_rows:  # the failure may depend on their order
             self._scenario.keeps_row_order = True
             return
-        elif is_timed or not find(record):
-            return
-        elif failure.is_difference:
-            self._coverage.warnings[
-                f"one run matched no serial order, but did not repeat: {failure.entry}"
-            ] = None
-            self._warned.add(failure.entry)
+        elif is_timed or not (remaining := find(record)) or remaining.is_accepted(self._accepted):
             return
         else:
             notes.append(
                 "The same schedule passed when it was repeated, so the failure needs something else too."
             )
-        if failure.is_warning and not self._options.strict:
-            self._coverage.warnings[build_warning(failure, record)] = None
-            self._warned.add(failure.entry)
-            return
         if self._difference:
             notes.append(f"Another schedule matches no serial order: {self._difference.entry}")
         if failure.is_difference and any(one.port and not one.restarts for one in record.programs):
@@ -371,7 +401,8 @@ class _Search:
         if not failure.is_difference:
             raise report
         if not self._difference:
-            self._difference = _Difference(report, failure.entry, self._runs + _SCHEDULES_AFTER_DIFFERENCE)
+            last_run = self._runs + _SCHEDULES_AFTER_DIFFERENCE
+            self._difference = _Difference(report, "; ".join(failure.entries), last_run)
 
     def _probe_later(self) -> None:
         """Learn the patterns again in another second, which distinguishes large amounts from times."""
@@ -394,7 +425,7 @@ class _Search:
 
     def _find_doubt(self, record: RunRecord) -> str:
         """Return why a failure may be caused by the way in which the test is run."""
-        if record.reads_stopped_clock:
+        if record.list_stopped_readings():
             return (
                 "the run below reads the database's clock, which does not follow long sleeps. Shorten the "
                 f"sleeps, timeouts and leases to {MAX_REAL_SECONDS:.0f} s in all"

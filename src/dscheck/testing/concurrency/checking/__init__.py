@@ -5,7 +5,7 @@
 * `linearization`: searches for a sequential order with the same results.
 * `cancelling_calls`: excuses a call that another one cancelled on purpose.
 * `waiting`, `stepwise_run`, `waiting_reasons`: excuse calls that wait for each other.
-* `early_timeouts`, `background_errors`: two faults that a comparison of results cannot show.
+* `early_timeouts`, `background_errors`, `own_errors`: faults that a comparison of results cannot show.
 * `repeatability`: finds out whether the results vary anyway.
 * `specification_oracle`, `history_records`: the oracle for `spec=`.
 * `nearest_order`: finds the wrong calls of a failing run.

@@ -16,7 +16,7 @@ from dscheck.testing.concurrency.checking.symptoms import IGNORES_TIMEOUT, WAITS
 from dscheck.testing.concurrency.checking.violations import Violation
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.sequential import Order
-from dscheck.testing.concurrency.final_state import find_lost_updates, is_statistic
+from dscheck.testing.concurrency.final_state import find_lost_updates
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord, format_call
 
@@ -84,7 +84,7 @@ def find_ignored_timeout(
         for dead_end in search.dead_ends
         for replayed in dead_end
     )
-    if not looks_successful or all(map(is_statistic, find_lost_updates(replays.trace(operations)))):
+    if not looks_successful or not find_lost_updates(replays.trace(operations)):
         return None
     text = f"A timeout of {format_call(call.call)} expired while other clients could run, but it went on."
     return Violation([build_symptom(call, IGNORES_TIMEOUT, is_crash=False)], [text], search.dead_ends)

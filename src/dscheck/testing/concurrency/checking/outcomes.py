@@ -46,15 +46,17 @@ class RaceOutcome(NamedTuple):
 
 def build_outcome(symptom: Symptom, operations: Sequence[CallRecord]) -> RaceOutcome:
     """Return the outcome of a symptom in a run, without the overlaps that began too late to cause it."""
+    if not symptom.needs_race:
+        return RaceOutcome(symptom.text, frozenset())
     overlaps = [pair for pair in combinations(operations, 2) if pair[0].overlaps(pair[1])]
     earlier = [pair for pair in overlaps if max(call.invoked for call in pair) < symptom.time]
     pairs = frozenset(tuple(sorted(call.member for call in pair)) for pair in earlier or overlaps)
     return RaceOutcome(symptom.text, pairs)
 
 
-def parse_outcome(entry: object) -> RaceOutcome:
+def parse_outcome(entry: str) -> RaceOutcome:
     """Return the outcome that an entry of `accept=` names. Raises TypeError if it has no such form."""
-    match = _ENTRY.fullmatch(entry) if isinstance(entry, str) else None
+    match = _ENTRY.fullmatch(entry)
     # A misspelt list of pairs would otherwise pass as the end of a symptom.
     if not match or re.search(r" (when|overlaps) ", re.sub(r"`.*`|'.*?'", "", match["symptom"])):
         raise TypeError(f"accept= has {entry!r}, which names no outcome: {_REMEDY}")

@@ -76,7 +76,9 @@ class RunReport:
     def _format(self, interleaving: str, explanation: str) -> str:
         headline = f"{self._name} is not {self._criterion.value}: "
         headline += "no sequential order of the calls gives these results"
-        if any(operation.is_still_waiting for operation in self.operations):
+        if self._run.violation.headline:
+            headline = f"{self._name} fails: {self._run.violation.headline}"
+        elif any(operation.is_still_waiting for operation in self.operations):
             headline += f", if a call that is still waiting after {HIGH_TIMER_LIMIT:,} timers never ends"
         results = "\n".join([f"{headline}.", *self._format_results()])
         example = [

@@ -48,6 +48,8 @@ class Symptom(NamedTuple):
     """Whether it is an exception or a deadlock."""
     time: float = inf
     """The logical time at which the call completed."""
+    needs_race: bool = True
+    """If not, its outcome names no overlap."""
 
 
 class Mismatch(NamedTuple):
@@ -67,8 +69,12 @@ def build_symptom(call: CallRecord, predicate: str, *, is_crash: bool) -> Sympto
     return Symptom(f"{call.member}() {predicate}", is_crash, call.completed or inf)
 
 
-def describe_background_error(error: BaseException) -> Symptom:
-    return Symptom(f"{_BACKGROUND} {_describe_error(error)}", is_crash=True)
+def describe_background_error(error: BaseException, *, needs_race: bool = True) -> Symptom:
+    return Symptom(f"{_BACKGROUND} {_describe_error(error)}", is_crash=True, needs_race=needs_race)
+
+
+def describe_failed_assertion(call: CallRecord, error: AssertionError) -> Symptom:
+    return Symptom(f"{call.member}() {_describe_error(error)}", is_crash=True, needs_race=False)
 
 
 def describe_rejected(call: CallRecord, program: Program) -> Symptom:

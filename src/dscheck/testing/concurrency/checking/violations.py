@@ -29,6 +29,8 @@ class Violation:
     """Raises VariationsFound or NondeterminismError if the results vary anyway. This takes further runs."""
     verification: Verification | None = None
     """The result of `verify`, if a specification has rejected the run."""
+    headline: str = ""
+    """What the object does wrong, if that is not a breach of the criterion."""
 
 
 @dataclass(frozen=True)
@@ -47,15 +49,15 @@ Oracle = Callable[[Sequence[CallRecord]], Violation | None]
 
 
 def build_verification(
-    subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, explanation: str
+    subject: Subject, operations: Sequence[CallRecord], criterion: Criterion, explanation: str, headline: str
 ) -> Verification:
     name = criterion.value.replace(" ", "-")
     anomaly = Anomaly(
-        name=f"not {criterion.value}",
-        everyday="no sequential order matches the results",
+        name="internal error" if headline else f"not {criterion.value}",
+        everyday=headline or "no sequential order matches the results",
         witness=Witness(
             operations=tuple(range(len(operations))),
-            sentence="no sequential order of the calls gives these results",
+            sentence=headline or "no sequential order of the calls gives these results",
             details=(explanation,),
         ),
     )

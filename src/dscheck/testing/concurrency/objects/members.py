@@ -19,12 +19,13 @@ in `operations`.
 from __future__ import annotations
 
 import asyncio
+import builtins
 import inspect
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial, partialmethod, singledispatchmethod
-from types import MethodType
+from types import CodeType, MethodType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
@@ -278,5 +279,19 @@ def _returns_value(definition: Any) -> bool:
 
 
 def has_assertions(member: Member) -> bool:
-    code = getattr(member.function and inspect.unwrap(member.function), "__code__", None)
+    code = _get_code(member)
     return code is not None and build_outline(code).raises is True
+
+
+def only_raises(member: Member) -> bool:
+    """Return whether a method does nothing but raise an exception, as an unsupported one does."""
+    code = _get_code(member)
+    if code is None or not build_outline(code).only_raises:  # an endless loop never returns either
+        return False
+    namespace = vars(builtins) | getattr(member.function, "__globals__", {})
+    classes = map(namespace.get, code.co_names)
+    return bool(code.co_names) and all(isinstance(cls, type) for cls in classes)
+
+
+def _get_code(member: Member) -> CodeType | None:
+    return getattr(member.function and inspect.unwrap(member.function), "__code__", None)

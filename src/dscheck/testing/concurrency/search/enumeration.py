@@ -90,13 +90,20 @@ class PairSearch:
         """The ordered pairs of methods whose likely preemptions have run in no case, with their cases."""
         self._pairs: set[frozenset[str]] = set()
 
-    def run(self, budget: Budget, extended: Budget, raise_budget: Callable[[], float]) -> Coverage:
-        """Search until `budget` is spent, and return how far the search got.
+    def run(
+        self,
+        budget: Budget,
+        extended: Budget,
+        raise_budget: Callable[[], float],
+        prolong: Callable[[], float],
+    ) -> Coverage:
+        """Search until `budget` is spent, then cover the remaining pairs, and return how far the search got.
 
         Args:
             budget: The usual budget.
-            extended: A larger one, which applies as long as too little has run for a verdict.
+            extended: A larger one, which applies as long as too little has run, or a pair is uncovered.
             raise_budget: Called if the budget ends with most pairs uncovered. Returns further seconds, or 0.
+            prolong: Called if `extended` ends with any pair uncovered. Returns further seconds, or 0.
         """
         self._explorer.begin(extended)
         self._streams.add(self._advance(_cap_seconds(budget, _MAX_EXPLORATION_SECONDS)), _MAIN_WEIGHT)
@@ -108,12 +115,24 @@ class PairSearch:
                     break
                 budget, extended = Budget(self._work, more), Budget(self._work, more + extended.remaining)
             next(self._streams)
-        last_steps = self._cover_in_order()  # a pass needs at least one covered pair
-        while not (self._count_covered() or extended.is_spent) and self._uncovered:
-            next(last_steps)
-        states, was_cut = self._explorer.states, extended.is_spent or not self._streams.has_ended
-        pairs = len(self._members) * (len(self._members) + 1) // 2
-        return Coverage(self._count_covered(), pairs, len(states), max(map(len, states), default=0), was_cut)
+        was_cut = extended.is_spent or not self._streams.has_ended
+        last_steps = self._cover_in_order()
+        self._advance_until_covered(last_steps, extended)
+        if self._uncovered and (more := prolong()):
+            self._advance_until_covered(last_steps, Budget(self._work, more))
+        states, covered = self._explorer.states, self._count_covered()
+        return Coverage(
+            pairs=covered,
+            uncovered=len(self._pairs) - covered,
+            all_pairs=len(self._members) * (len(self._members) + 1) // 2,
+            states=len(states),
+            longest_prefix=max(map(len, states), default=0),
+            was_cut=was_cut,
+        )
+
+    def _advance_until_covered(self, steps: Stream, budget: Budget) -> None:
+        while self._uncovered and not budget.is_spent:
+            next(steps)
 
     def shrink(self, finding: Finding, budget: Budget) -> None:
         if isinstance(finding.origin, Case):
@@ -195,9 +214,11 @@ class PairSearch:
         self._mark_covered(self._racer.name_calls(group[0][0]))
 
     def _cover_in_order(self) -> Stream:
-        """Like `_cover`, but finish each case before the next, so that some pair is covered soon."""
+        """Like `_cover`, but finish each case before the next, and try no further case of a covered pair."""
         for names, group in list(self._uncovered.items()):
             for alike in group:
+                if names not in self._uncovered:
+                    break
                 yield from self._racer.check_all(partial(self._racer.check_pair, Rank.LIKELY), alike[:1])
             self._mark_covered(names)
             yield

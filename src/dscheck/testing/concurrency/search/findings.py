@@ -64,13 +64,15 @@ class Findings:
 
     @property
     def has_races(self) -> bool:
-        """Whether there is any finding, even an accepted one."""
-        return bool(self._findings)
+        """Whether any finding needs a race, even an accepted one."""
+        return any(not finding.run.violation.headline for finding in self._findings.values())
 
     def list_failures(self) -> list[Finding]:
-        """Return the findings that are not accepted: crashes first, and otherwise the simplest."""
+        """Return the findings that are not accepted: races and then crashes first, otherwise the simplest."""
         failures = [finding for finding in self._findings.values() if not self._is_accepted(finding.outcome)]
-        return sorted(failures, key=lambda finding: (not finding.is_crash, finding.weight))
+        return sorted(
+            failures, key=lambda one: (bool(one.run.violation.headline), not one.is_crash, one.weight)
+        )
 
     def may_improve(self, outcome: RaceOutcome, program: Program, symptoms: int, *, is_crash: bool) -> bool:
         """Return whether a run with this outcome, among its number of `symptoms`, is worth a logged rerun."""

@@ -17,6 +17,7 @@ from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.oracles import SequentialOracle
 from dscheck.testing.concurrency.checking.outcomes import RaceOutcome, build_outcome
+from dscheck.testing.concurrency.checking.own_errors import find_own_errors
 from dscheck.testing.concurrency.checking.repeatability import (
     NondeterminismError,
     differ_only_in_fields,
@@ -24,12 +25,12 @@ from dscheck.testing.concurrency.checking.repeatability import (
 )
 from dscheck.testing.concurrency.checking.violations import FailedRun, Oracle, Violation
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
+from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.final_state import (
     FinalValue,
     add_final_read,
     find_lost_updates,
-    is_statistic,
 )
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
 from dscheck.testing.concurrency.objects.variations import Place, Variation
@@ -73,8 +74,9 @@ class ProgramChecker:
         self.lines = LineCoverage(subject)
         self.allows_setup = create_specification_oracle is None
         """Whether unchecked calls may precede the clients. A specification must see every call."""
-        self.inexact_statistics: set[str] = set()
         self.findings = findings
+        self.checked_errors: set[str] = set()
+        """The class names of the exceptions that have ended background work in a checked run."""
         self.shrink: Callable[[Finding, Budget], None] = lambda finding, budget: None
         """The `Finding.shrink` of the present stage."""
         self.advice = ""
@@ -124,12 +126,14 @@ class ProgramChecker:
             self.check_schedule(check, choices)
 
     def run_alone(self, program: Program, choices: Choices) -> list[CallRecord]:
-        """Run a program in which one client makes all calls. Only a specification can reject that."""
+        """Run a program in which one client makes all calls. Only a specification can reject its results."""
         check = self.begin(program)
         if self._create_specification_oracle:
             return self.check_schedule(check, choices)
         operations = self.lines.run(program, choices)
         self.statistics.add(operations)
+        if violation := find_own_errors(operations):
+            self._examine(check, choices.schedule, operations, violation)
         return operations
 
     def begin(self, program: Program, origin: object = None) -> ProgramCheck:
@@ -151,7 +155,7 @@ class ProgramChecker:
         self.statistics.add(operations)
         if self._create_specification_oracle:
             self._subject.work.seconds += _SPECIFICATION_SECONDS
-        if violation := oracle(operations):
+        if violation := oracle(operations) or find_own_errors(operations):
             self._examine(check, choices.schedule, operations, violation)
         if values not in check.final_states:
             check.final_states.append(values)
@@ -181,9 +185,7 @@ class ProgramChecker:
         varying = (place.path[0] for place in subject.variations)
         for name in sorted(lost.intersection(values).difference(subject.ignored_attributes, varying)):
             extended = add_final_read(program, operations, name, values[name])
-            if is_statistic(name):
-                self.inexact_statistics.add(name)
-            elif violation := check.oracle(extended):
+            if violation := check.oracle(extended):
                 findings = self._list_findings(check, FailedRun(program, extended, lines, violation))
                 try:
                     if findings:
@@ -229,13 +231,17 @@ class ProgramChecker:
         new oracle checks the rerun. Otherwise the rerun must give the same results as the first run.
         """
         subject, program = self._subject, check.program
+        if isinstance(operations, RecordedCalls):
+            self.checked_errors.update(type(error).__qualname__ for error in operations.background_errors)
         if not self._list_promising(program, operations, violation):
             return
         lines: list[ExecutedLine] = []
         with self._raise_timer_limit():
             repeated = run_concurrently(subject, program, Choices(schedule), lines)
             is_rechecked = subject.was_fast_forwarded
-            confirmed = self._create_oracle(program)(repeated) if is_rechecked else violation
+            confirmed: Violation | None = violation
+            if is_rechecked:
+                confirmed = self._create_oracle(program)(repeated) or find_own_errors(repeated)
             findings = confirmed and self._list_findings(
                 check, FailedRun(program, repeated, lines, confirmed)
             )

@@ -7,12 +7,12 @@ arguments had the wrong type, or no two calls ever overlapped, or every call ret
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import combinations
 from textwrap import shorten
 from typing import Final, NamedTuple
 
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import (
@@ -34,6 +34,8 @@ _CONTAINERS: Final = (list, tuple, set, frozenset, dict)
 class Coverage(NamedTuple):
     pairs: int
     """The pairs that have run, in some state, with the thread switches most likely to show a race."""
+    uncovered: int
+    """The pairs that the budget did not reach. The other missing ones are for generated programs."""
     all_pairs: int
     states: int
     longest_prefix: int
@@ -67,8 +69,6 @@ class CallStatistics:
         self._got_none: Counter[str] = Counter()
         """By member, the calls whose argument `LAST` was None."""
         self._last_errors: dict[str, BaseException] = {}
-        self.failed_assertions: dict[str, AssertionError] = {}
-        """By member, the first."""
         self._first_results: dict[str, str] = {}
         """By the text of a call with its arguments, the first outcome that it had."""
         self._results_vary = False
@@ -98,8 +98,6 @@ class CallStatistics:
             if operation.error is not None:
                 self._raised[name] += 1
                 self._last_errors[name] = operation.error
-            if isinstance(operation.error, AssertionError):
-                self.failed_assertions.setdefault(name, operation.error)
             if not self._results_vary and not operation.was_cancelled:
                 first = self._first_results.setdefault(repr(operation.call), operation.outcome_text)
                 self._results_vary = first != operation.outcome_text
@@ -135,6 +133,7 @@ class CallStatistics:
         self,
         members: Iterable[str],
         *,
+        optional: Container[str],
         are_tasks: bool,
         has_background_work: bool,
         checks_itself: bool,
@@ -144,6 +143,7 @@ class CallStatistics:
 
         Args:
             members: The names that clients were to use.
+            optional: Those that need not succeed: the user has not asked for them, or they only raise.
             are_tasks: Whether clients were only ever asyncio tasks.
             has_background_work: Whether the object's own threads or tasks ran beside the calls.
             checks_itself: Whether the object has assertions, locks or asyncio parts. A race can then show as
@@ -159,10 +159,12 @@ class CallStatistics:
                 if are_tasks
                 else "threads switch only in Python code; trace= adds modules of the standard library"
             )
-            doubt = Doubt("no two calls overlapped", remedy)
+            doubt = Doubt("no two calls overlapped", remedy, name="no-overlap")
         if not doubt and not (self._has_values or self._results_vary or checks_itself):
             doubt = Doubt(
-                "every call returned None", "add a method that returns the state, or name it in methods="
+                "every call returned None",
+                "add a method that returns the state, or name it in methods=",
+                name="no-results",
             )
         needed = Evidence.IDENTITY if checks_itself else Evidence.VALUE
         sometimes_raises = any(0 < count < self._calls[name] for name, count in self._raised.items())
@@ -171,6 +173,7 @@ class CallStatistics:
                 "no result could be compared, since each differs between equal runs or cannot be read",
                 "create all state inside the test (a fixture is shared by all runs), seed its generators, "
                 "or add a method that returns the state",
+                name="no-comparable-results",
             )
         parts = {"raised": raised, "overlapping pairs": self._overlaps}
         reference = "" if has_races else " as in a sequential run"
@@ -179,7 +182,7 @@ class CallStatistics:
         if self._still_waiting:
             parts[f"still waiting after many timers{reference}"] = self._still_waiting
         return Account(
-            left_out=tuple(self._list_omissions(members)),
+            left_out=tuple(self._list_omissions(members, optional)),
             exercised=(
                 Exercise("program", self.programs),
                 Exercise("schedule", self.schedules),
@@ -194,9 +197,15 @@ class CallStatistics:
         if calls and raised == calls:
             name, error = next(iter(self._last_errors.items()))
             reason = f"every call raised an exception (for example, {name} raised {error!r})"
-            return Doubt(reason, f"return an object that works in any thread or task, {remedy}")
+            return Doubt(
+                reason,
+                f"return an object that works in any thread or task, {remedy}",
+                name="all-calls-raised",
+            )
         if calls and raised + self._blocked.total() == calls:
-            return Doubt("no call returned", "use test doubles for what the calls wait for")
+            return Doubt(
+                "no call returned", "use test doubles for what the calls wait for", name="no-call-returned"
+            )
         # If a method always raises and no other result varies, the state probably never changed. Setters,
         # iteration and in-place operators do not count, since a test tries them even if the user has not
         # named them.
@@ -210,29 +219,54 @@ class CallStatistics:
             reason = (
                 f"every call of {name} raised {error!r}, and the results of the other calls never changed"
             )
-            return Doubt(reason, f"{remedy}, or leave it out with exclude=")
+            return Doubt(
+                reason, f"{remedy}, or leave it out with exclude=", name=name_doubt("always-raised", name)
+            )
         return None
 
-    def _list_omissions(self, members: Iterable[str]) -> Iterator[Omission]:
-        errors = self.always_raised
+    def _explain_untested(self, name: str) -> tuple[str, str] | None:
+        """Return the kind of doubt and the reason, if no call of a member has done its work."""
+        count = self._calls[name]
+        if not count:
+            return "never-called", "it was never called"
+        if count == self._raised[name]:
+            return "always-raised", f"it always raised {_describe(self._last_errors[name])}"
+        if count == self._blocked[name]:
+            return "never-returned", "it never returned"
+        if count == self._blocked[name] + self._raised[name]:
+            return "never-returned", f"it always blocked or raised {_describe(self._last_errors[name])}"
+        if count == self._got_none[name]:
+            return "only-none", "it only got None, as no call returned its argument"
+        return None
+
+    def _list_omissions(self, members: Iterable[str], optional: Container[str]) -> Iterator[Omission]:
         for name in members:
-            count = self._calls[name]
-            if name in errors:
-                yield Omission(f"method {name}", count, f"it always raised {_describe(errors[name])}")
-            elif count == self._blocked[name]:
+            if untested := self._explain_untested(name):
+                kind, reason = untested
                 yield Omission(
-                    f"method {name}", count, "it never returned" if count else "it was never called"
+                    f"method {name}",
+                    self._calls[name],
+                    reason,
+                    f"give it arguments= or an @example with which it works, or {advise_to_exclude(name)}",
+                    may_hide_violation=name not in optional,
+                    name=name_doubt(kind, name),
                 )
-            elif count == self._blocked[name] + self._raised[name]:
-                reason = f"it always blocked or raised {_describe(self._last_errors[name])}"
-                yield Omission(f"method {name}", count, reason)
-            elif count == self._got_none[name]:
-                yield Omission(f"method {name}", count, "it only got None, as no call returned its argument")
         if self.undecided:
             reason = "waiting calls, or the object's threads or tasks, have too many orders to compare"
             is_over_a_tenth = self.undecided * 10 > self.schedules
             what = f"{self.undecided:,} schedules"
-            yield Omission(what, self.undecided, reason, "set calls=2", may_hide_violation=is_over_a_tenth)
+            yield Omission(
+                what,
+                self.undecided,
+                reason,
+                "set calls=2",
+                may_hide_violation=is_over_a_tenth,
+                name="undecided-schedules",
+            )
+
+
+def advise_to_exclude(member: str) -> str:
+    return f'add exclude=["{member}"]'
 
 
 def _describe(error: BaseException) -> str:

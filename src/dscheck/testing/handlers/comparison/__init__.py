@@ -14,7 +14,7 @@ place of each generated value. A *field* names a place in an outcome, as `orders
 * `expiry`: leaves out the keys that may have expired in only one of two runs.
 * `constraints`: searches for a renaming.
 * `differences`: explains a mismatch.
-* `effects`: a call of a mock, and a guess at its effect.
+* `effects`: a call of a mock, and whether it is harmless.
 * `calls`: compares such calls.
 * `serial`: `SerialOutcomes`, which uses all of these.
 """

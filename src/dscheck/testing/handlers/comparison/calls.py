@@ -1,18 +1,18 @@
 """Compares the calls of mocks, and Django's mails, with those of the serial orders.
 
-A mock hides what its calls would do, so a difference is a failure only if it is surely harmful: more payments
-or mails than in any serial order. Others get a warning. The order of the calls, the handler that has made
-them, and the links between their generated values are not compared.
+A mock hides what its calls would do, so every difference is a failure, unless `effects` knows the call to be
+harmless. The order of the calls, the handler that has made them, and the links between their generated values
+are not compared.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from typing import Final, NamedTuple
 
 from dscheck.common.formatting import format_times
-from dscheck.testing.handlers.comparison.effects import Call, Effect, count_effects, find_idempotency_key
+from dscheck.testing.handlers.comparison.effects import Call, find_idempotency_key
 from dscheck.testing.handlers.comparison.matching import Matcher
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.comparison.patterns import PatternBuilder
@@ -25,7 +25,6 @@ class CallDifference(NamedTuple):
     lines: list[str]
     entry: str
     """The line for `accept=`."""
-    is_harmful: bool
 
 
 class _Pattern(NamedTuple):
@@ -43,13 +42,11 @@ class SerialCalls[Order]:
         self.names: set[str] = set()
         """Those whose calls were compared."""
         self.excused: set[str] = set()
-        """The names that seem harmless, and that some run has called more often than any serial order."""
+        """The harmless names that some run has called more often than any serial order."""
         self._is_ignored = is_ignored
         self._patterns: list[tuple[Order, _Pattern]] = []
         self._most: Counter[str] = Counter()
         """The most calls of each name in a serial run."""
-        self._known: dict[str, set[Value]] = defaultdict(set)
-        """For each name, the patterns of single calls in all serial orders."""
 
     def add(self, base: Outcome, probe: Outcome, order: Order) -> None:
         for run in base, probe:
@@ -60,8 +57,6 @@ class SerialCalls[Order]:
         for name in firsts.keys() | seconds.keys():
             first, second = firsts.get(name, []), seconds.get(name, [])
             arguments[name] = builder.build(_build_arguments(first), _build_arguments(second), name)
-            pairs = zip(first, second, strict=False)
-            self._known[name] |= {builder.build(one.arguments, other.arguments, name) for one, other in pairs}
         self._patterns.append((order, _Pattern(firsts, arguments)))
 
     def compare(self, run: Outcome, has_data_of: Callable[[Order], bool]) -> list[CallDifference]:
@@ -76,48 +71,35 @@ class SerialCalls[Order]:
         if not self.names:
             return []
         matcher = Matcher(run, set(), guesses_ids=True)
-        if surplus := surplus & calls.keys():
-            # A call that no serial order makes may undo the others, as a refund does.
-            may_be_undone = any(not self._most[name] for name in surplus)
-            return [
-                self._describe_surplus(calls[name], matcher, may_be_undone=may_be_undone)
-                for name in sorted(surplus)
-            ]
+        surplus &= calls.keys()
         # There is no candidate if the user has accepted other results or data, which may need other calls.
         candidates = (pattern for order, pattern in self._patterns if has_data_of(order))
-        return min(
-            (_list_differences(pattern, calls, matcher) for pattern in candidates), key=len, default=[]
-        )
+        others = (_list_differences(pattern, calls, matcher, without=surplus) for pattern in candidates)
+        return [
+            *(self._describe_surplus(calls[name]) for name in sorted(surplus)),
+            *min(others, key=len, default=[]),
+        ]
 
-    def _describe_surplus(
-        self, calls: list[Call], matcher: Matcher, *, may_be_undone: bool
-    ) -> CallDifference:
+    def _describe_surplus(self, calls: list[Call]) -> CallDifference:
         name = calls[0].name
         most = self._most[name]
-        # A mail that only a conflict causes, such as an apology, is unlike those of the serial orders.
-        irreversible = [
-            call
-            for call in calls
-            if call.effect is Effect.IRREVERSIBLE
-            and any(matcher.match(known, call.arguments) is not None for known in self._known[name])
-        ]
         limit = f"at most {format_times(most)}" if most else "never"
         lines = [f"{name} is called {format_times(len(calls))}, but {limit} in a serial order"]
-        is_harmful = count_effects(irreversible) > most and not may_be_undone
-        return CallDifference([*lines, *_show(calls)], f"more calls of {name}", is_harmful)
+        return CallDifference([*lines, *_show(calls)], f"more calls of {name}")
 
     def _group(self, run: Outcome) -> dict[str, list[Call]]:
-        """Return the calls of each name, without exact repetitions of one that has an idempotency key."""
+        """Return the calls of each name, without those that repeat the idempotency key of an earlier one."""
         grouped: dict[str, list[Call]] = defaultdict(list)
         for call in run.calls:
-            is_repetition = find_idempotency_key(call) is not None and call in grouped.get(call.name, ())
+            key = find_idempotency_key(call)
+            is_repetition = key is not None and key in map(find_idempotency_key, grouped.get(call.name, ()))
             if not is_repetition and not self._is_ignored(call.name):
                 grouped[call.name].append(call)
         return grouped
 
     def _select_compared(self, run: Outcome) -> dict[str, list[Call]]:
         grouped = self._group(run)
-        compared = {name: calls for name, calls in grouped.items() if calls[0].effect is not Effect.HARMLESS}
+        compared = {name: calls for name, calls in grouped.items() if not calls[0].is_harmless}
         self.names |= compared.keys()
         return compared
 
@@ -127,11 +109,11 @@ def _build_arguments(calls: Sequence[Call]) -> Value:
 
 
 def _list_differences(
-    pattern: _Pattern, calls: Mapping[str, list[Call]], matcher: Matcher
+    pattern: _Pattern, calls: Mapping[str, list[Call]], matcher: Matcher, without: Set[str]
 ) -> list[CallDifference]:
     return [
         _describe(name, calls.get(name, []), pattern.calls.get(name, []))
-        for name in sorted(calls.keys() | pattern.arguments.keys())
+        for name in sorted({*calls, *pattern.arguments} - without)
         if matcher.match(pattern.arguments.get(name, EMPTY), _build_arguments(calls.get(name, []))) is None
     ]
 
@@ -143,7 +125,7 @@ def _describe(name: str, calls: Sequence[Call], expected: Sequence[Call]) -> Cal
         *(f"this run: {text}" for text in _show(calls)),
         *(f"the serial order: {text}" for text in _show(expected)),
     ]
-    return CallDifference(lines, f"{kind} calls of {name}", is_harmful=False)
+    return CallDifference(lines, f"{kind} calls of {name}")
 
 
 def _show(calls: Sequence[Call]) -> Iterator[str]:

@@ -36,6 +36,11 @@ class Wildcard(Hole):
 
     is_typed: bool = False
     """Whether it matches only values of the example's type."""
+    time: Time | Expiry | None = None
+    """If the example is a time, the hole for those that equal it but for the passing of the clock."""
+
+    def equals_example(self, value: Value, run: Outcome) -> bool:
+        return self.time.matches(value, run) if self.time else value == self.example
 
 
 @dataclass(frozen=True)
@@ -57,6 +62,8 @@ class PossibleId(Hole):
     tables: tuple[str, ...]
     position: int = 0
     """How many numbers precede it in a text. Each position counts as a field of its own."""
+    is_named: bool = False
+    """Whether the field is named like a reference, as `order_id` is, so that this is no mere guess."""
 
     def __str__(self) -> str:
         return str(self.example)

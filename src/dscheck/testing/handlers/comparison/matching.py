@@ -37,6 +37,8 @@ class Matcher:
     """Values that are known not to be generated, such as the token that a handler should have replaced."""
     guesses_ids: bool = False
     """Whether a `PossibleId` may be renamed."""
+    exact_fields: Set[str] = frozenset()
+    """The fields in which a `Wildcard`, a `Superset` or an unnamed `PossibleId` matches only its example."""
 
     def match(self, pattern: Value, value: Value) -> list[Constraint] | None:
         """Return the constraints under which the value matches, or None if it cannot."""
@@ -71,7 +73,12 @@ class Matcher:
         )
 
     def _match_hole(self, hole: Hole, value: Value) -> list[Constraint] | None:
+        is_exact = hole.field in self.exact_fields
         match hole:
+            case Wildcard() if is_exact:
+                return [] if hole.equals_example(value, self.run) else None
+            case PossibleId(is_named=False) | Superset() if is_exact:
+                return [] if value == hole.example else None
             case Variable() if (generated := self._read_generated(hole, value)) is not None:
                 return [Binding(hole.domain, hole.name, generated, hole.field)]
             case Time() | Expiry() if hole.matches(value, self.run):

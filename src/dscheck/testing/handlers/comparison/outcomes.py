@@ -67,6 +67,8 @@ class Outcome:
     """`time.time()` when the handlers had ended."""
     calls: list[Call] = field(default_factory=list)
     """The handlers' calls of mocks, and their mails."""
+    serial_match: int | None = None
+    """After the comparison, the number of the first serial outcome that it matches, if any."""
 
 
 class _Visit:

@@ -137,14 +137,14 @@ class PatternBuilder:
             return self._add(Variable(field, base, table, number, True)) if table in tables else base
         if tables and not is_unnamed:
             tables = _select_referenced(field, tables)
-        return self._add(PossibleId(field, base, tables)) if tables else base
+        return self._add(PossibleId(field, base, tables, is_named=not is_unnamed)) if tables else base
 
     def _build_time(self, base: Value, probe: Value, field: str) -> Hole | None:
         run = self._base
         if isinstance(base, TimeToLive):
             expiry = Expiry(field, base, run.start, run.end)
             is_typed = isinstance(probe, TimeToLive)
-            return expiry if expiry.matches(probe, self._probe) else Wildcard(field, base, is_typed)
+            return expiry if expiry.matches(probe, self._probe) else Wildcard(field, base, is_typed, expiry)
         first, second = read_time(base, run.start), read_time(probe, run.start)
         if first is None or second is None:
             return None
@@ -153,7 +153,7 @@ class PatternBuilder:
         self.has_unsure_time |= base == probe and is_number(base)
         rounding = 1 if first.is_integer() and second.is_integer() else 0.01
         time = Time(field, base, first - run.end - rounding, first - run.start + rounding)
-        return time if time.matches(probe, self._probe) else Wildcard(field, base, is_typed=True)
+        return time if time.matches(probe, self._probe) else Wildcard(field, base, is_typed=True, time=time)
 
     def _build_generated(self, base: Value, probe: Value, field: str) -> Hole:
         """Name a variable by its value in the probe, where the ids of different generators differ."""

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from functools import cache
 from typing import Final
 
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
+from dscheck.common.formatting import plural
 from dscheck.testing.handlers.comparison.calls import CallDifference, SerialCalls
 from dscheck.testing.handlers.comparison.constraints import Constraint, find_conflict, omit_fields, solve
 from dscheck.testing.handlers.comparison.differences import (
@@ -52,7 +54,10 @@ class SerialOutcomes:
         self._calls: SerialCalls[_Order] = SerialCalls(self._reader.ignores)
         self._timed_fields: set[str] = set()
         """Their generated values are equal if they are from the same second, as signed timestamps are."""
-        self._has_guessed_ids = False
+        self.doubtful_fields: set[str] = set()
+        """The loose fields in which a run has differed from all serial orders; see `_list_loose_fields`."""
+        self._renamed_ids: set[str] = set()
+        """The fields that are named like references, once a run has needed a renaming of ids."""
         self._undecided_runs = 0
 
     def add(self, base: Outcome, probe: Outcome) -> None:
@@ -62,8 +67,9 @@ class SerialOutcomes:
     def _add_order(self, base: Outcome, probe: Outcome) -> _Order:
         """Return the patterns for the results and the data, which are new only if no others match."""
         base_tables, probe_tables = self._reader.read(base.tables), self._reader.read(probe.tables)
+        loose = self._list_loose_fields()
         for old in self._orders:
-            if old.accepts(base, base_tables) and old.accepts(probe, probe_tables):
+            if old.accepts(base, base_tables, exact_fields=loose) and old.accepts(probe, probe_tables):
                 return old
         order = _Order(base, probe, self._reader, self._timed_fields)
         if order.accepts(base, base_tables) is False:
@@ -84,9 +90,11 @@ class SerialOutcomes:
         tables = self._reader.read(outcome.tables)
         is_undecided = False
         for guesses_ids in False, True:
-            for order in self._orders:
+            for number, order in enumerate(self._orders):
                 if verdict := order.accepts(outcome, tables, guesses_ids=guesses_ids):
-                    self._has_guessed_ids |= guesses_ids
+                    outcome.serial_match = number
+                    if guesses_ids:
+                        self._renamed_ids |= self._list_guessed_ids(is_named=True)
                     return None
                 is_undecided |= verdict is None
             if not self._collect_fields(PossibleId):
@@ -98,6 +106,29 @@ class SerialOutcomes:
         explanations = [order.explain(outcome, tables, generated) for order in self._orders]
         _, difference = min(explanations, key=lambda pair: (pair[0], pair[1].entry))
         return difference
+
+    def find_doubtful_fields(self, outcome: Outcome) -> set[str]:
+        """Return the loose fields, not yet `doubtful_fields`, without which a matching run would differ."""
+        loose = self._list_loose_fields() - self.doubtful_fields
+        if not loose or outcome.serial_match is None:
+            return set()
+        tables = self._reader.read(outcome.tables)
+
+        def matches(exact: Set[str]) -> bool:
+            orders = self._orders
+            return any(one.accepts(outcome, tables, guesses_ids=True, exact_fields=exact) for one in orders)
+
+        if matches(loose):
+            return set()
+        return {field for field in loose if not matches({field})} or loose
+
+    def _list_loose_fields(self) -> set[str]:
+        """Return the fields that match any value, or that are only guessed to have ids."""
+        return self._collect_fields(Wildcard, Superset) | self._list_guessed_ids(is_named=False)
+
+    def _list_guessed_ids(self, *, is_named: bool) -> set[str]:
+        holes = (hole for order in self._orders for hole in order.builder.holes)
+        return {hole.field for hole in holes if isinstance(hole, PossibleId) and hole.is_named == is_named}
 
     def compare_calls(self, outcome: Outcome) -> list[CallDifference]:
         """Return how the calls of mocks differ from those of the serial orders."""
@@ -118,7 +149,8 @@ class SerialOutcomes:
         """Return the fields that were compared, but not exactly, and those that the user has left out."""
         return _list_groups(
             {
-                "up to renaming": self._collect_fields(Variable) - self._timed_fields,
+                "up to renaming": (self._collect_fields(Variable) - self._timed_fields) | self._renamed_ids,
+                "as random values": self._collect_fields(Wildcard, Superset) - self.doubtful_fields,
                 "as times": self._collect_fields(Time, Expiry),
                 "only in form, as they depend on the second": self._timed_fields,
                 "calls, in any order": self._calls.names,
@@ -126,7 +158,7 @@ class SerialOutcomes:
             }
         )
 
-    def list_assumptions(self) -> list[str]:
+    def _list_assumptions(self) -> list[str]:
         assumptions = _list_groups({"extra calls of these mocks do no harm": self._calls.excused})
         # Correct code may commit ids and times in any order, so the comparison cannot check that.
         is_ordered = any(
@@ -140,24 +172,51 @@ class SerialOutcomes:
             )
         return assumptions
 
-    def list_warnings(self) -> list[str]:
+    def build_account(self) -> Account:
         """Return the ways in which the comparisons so far may have missed a difference."""
-        guessed = self._collect_fields(PossibleId) if self._has_guessed_ids else set()
         opaque = {field for order in self._orders for field in order.builder.opaque_fields}
-        warnings = _list_groups(
-            {
-                "taken for generated ids": guessed,
-                "compared only by class": opaque,
-                "not compared, since serial runs vary": self._collect_fields(Wildcard, Superset),
-                "entries of ignore= that matched nothing": set(self._reader.ignore) - self._reader.used,
-            }
-        )
-        if self._undecided_runs:
-            warnings.append(
-                f"in {self._undecided_runs} of the runs, too many rows were alike to check how their "
-                "generated values are linked"
+        left_out = [
+            Omission(
+                f"the data of {field}",
+                1,
+                "only its class is compared",
+                "return plain data",
+                name=name_doubt("unreadable-value", field.replace("()", "")),
             )
-        return warnings
+            for field in merge_fields(opaque)
+        ]
+        left_out += [
+            Omission(f"ignore={entry!r}", 1, "it matched nothing", "remove it", name="unused-ignore")
+            for entry in self._reader.ignore
+            if entry not in self._reader.used
+        ]
+        return Account(
+            assumptions=tuple(self._list_assumptions()),
+            left_out=tuple(left_out),
+            untested=tuple(self._list_doubts()),
+        )
+
+    def _list_doubts(self) -> Iterator[Doubt]:
+        varying = self.doubtful_fields & self._collect_fields(Wildcard, Superset)
+        for field in merge_fields(varying):
+            yield Doubt(
+                f"{field} had a value that no serial order gave, but it varies between serial runs too",
+                "make it repeatable, or assert what must hold",
+                name=name_doubt("varying-value", field.replace("()", "")),
+            )
+        for field in merge_fields(self.doubtful_fields - varying):
+            yield Doubt(
+                f"{field} had a number that no serial order gave, which is right only if it is a row's id",
+                "let SQLite generate that id with AUTOINCREMENT, which shows where it goes",
+                name=name_doubt("guessed-id", field.replace("()", "")),
+            )
+        if self._undecided_runs:
+            yield Doubt(
+                f"in {plural(self._undecided_runs, 'run')}, too many rows were alike to check how their "
+                "generated values are linked",
+                "let the handlers write fewer rows, or give the rows distinct values",
+                name="unchecked-links",
+            )
 
     def _collect_fields(self, *kinds: type[Hole]) -> set[str]:
         holes = (hole for order in self._orders for hole in order.builder.holes)
@@ -199,9 +258,17 @@ class _Order:
         self._changed[name] = self.builder.build(first, second, self._name_table(name))
         self._constants |= _collect_words([self._changed[name], *initial.subtract(base)])
 
-    def accepts(self, run: Outcome, tables: Mapping[str, Bag], *, guesses_ids: bool = False) -> bool | None:
+    def accepts(
+        self,
+        run: Outcome,
+        tables: Mapping[str, Bag],
+        *,
+        guesses_ids: bool = False,
+        exact_fields: Set[str] = frozenset(),
+    ) -> bool | None:
         """Return whether the run matches, or None if the search for a renaming reaches its limit."""
-        constraints = self._match(self._iter_parts(run, tables), Matcher(run, self._constants, guesses_ids))
+        matcher = Matcher(run, self._constants, guesses_ids, exact_fields)
+        constraints = self._match(self._iter_parts(run, tables), matcher)
         return False if constraints is None else solve(constraints)
 
     def explain(self, run: Outcome, tables: Mapping[str, Bag], generated: Set[str]) -> tuple[int, Difference]:

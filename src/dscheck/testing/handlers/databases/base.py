@@ -82,11 +82,9 @@ class Trait(Enum):
     IDLE_CONNECTION = auto()
     """Its connection was later idle for longer than the server allows."""
     STOPPED_CLOCK = auto()
-    """It read the server's clock in a run that skipped time."""
+    """It read the server's clock in a run that skipped time, and could not be repeated with real sleeps."""
     CLOCK_IN_ROUTINE = auto()
     """It called a routine that reads the server's clock."""
-    SKIPPED_TIME = auto()
-    """Virtual time passed beside it."""
     NO_BUSY_TIMEOUT = auto()
     """It would have failed at once on a locked file of SQLite."""
     EXPIRY_EVENTS = auto()
@@ -153,11 +151,14 @@ class Store(ABC):
     def pass_time(self, seconds: float) -> None:  # noqa: B027 - optional
         """Let data expire as if this time had passed."""
 
-    @simplification("the database's clock did not follow the sleeps, so no lease could expire", is_doubt=True)
+    @simplification(
+        "the database's clock did not follow the sleeps, so no lease could expire",
+        remedy="shorten the sleeps and leases to fractions of a second, which are then really waited for",
+        is_doubt=True,
+    )
     def _has_stopped_clock(self) -> bool:
-        """The database's clock advances while handlers sleep."""
-        is_read_by_routine = {Trait.CLOCK_IN_ROUTINE, Trait.SKIPPED_TIME} <= self.traits.keys()
-        return Trait.STOPPED_CLOCK in self.traits or is_read_by_routine
+        """The database's clock advances during sleeps that are too long to wait for."""
+        return Trait.STOPPED_CLOCK in self.traits
 
     @simplification()  # noqa: B027 - only for the manual
     def _never_fails(self) -> None:
@@ -179,9 +180,6 @@ class RelayedStore(Store):
 
 
 class SqlServerStore(RelayedStore):
-    def pass_time(self, seconds: float) -> None:
-        self.note(Trait.SKIPPED_TIME)
-
     @simplification(
         "no race is between the statements of a routine or script that was a single step",
         remedy="send them one by one",

@@ -5,7 +5,7 @@ code compares it with the server's `now()`, and uses timestamps as versions. So 
 the time that was skipped.
 
 An SQL server does not notice skipped time, so a lease there would never expire. A failure is therefore
-confirmed by a run that really waits.
+confirmed by a run that really waits, and so is a pass that has read that server's clock.
 """
 
 from __future__ import annotations

@@ -14,13 +14,13 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from types import FrameType, FunctionType, ModuleType
+from types import FrameType
 from typing import Any, Final
 from unittest.mock import patch
 from weakref import WeakKeyDictionary
 
 from dscheck.common.user_frames import is_dscheck, is_user_code
-from dscheck.testing.handlers.comparison.effects import Call, Effect, guess_effect
+from dscheck.testing.handlers.comparison.effects import Call, is_harmless
 from dscheck.testing.handlers.comparison.outcomes import freeze_arguments
 
 _MODULES: Final = ("unittest.mock", "mock.mock")
@@ -38,8 +38,8 @@ class Mocks:
     def __init__(self) -> None:
         self._origins: WeakKeyDictionary[type, object] = WeakKeyDictionary()
         """Where each mock that a run has created comes from."""
-        self._known: dict[tuple[object, str], tuple[str, Effect]] = {}
-        """The name and the effect of each mock that has been called, by its origin and its own name."""
+        self._known: dict[tuple[object, str], tuple[str, bool]] = {}
+        """By its origin and its own name, the name of each called mock, and whether it is harmless."""
         self._undo: dict[type, Callable[[], None]] = {}
 
     def restore(self) -> None:
@@ -89,18 +89,17 @@ class Mocks:
         if key not in self._known:
             name = own_name if root._mock_name else _spell_name(caller, own_name)
             supplies_data = _has_given_result(mock) and _uses_result(caller)
-            self._known[key] = name, guess_effect(name, supplies_data=supplies_data)
-        name, effect = self._known[key]
-        if effect is Effect.HARMLESS:
-            return Call(name, effect, freeze_arguments((), {}))
-        if _may_have_state(mock):
-            effect = Effect.UNKNOWN
+            owner_class = getattr(mock._mock_new_parent, "_spec_class", None)
+            self._known[key] = name, is_harmless(name, owner_class=owner_class, supplies_data=supplies_data)
+        name, is_excused = self._known[key]
+        if is_excused:
+            return Call(name, freeze_arguments((), {}), is_harmless=True)
         keywords = dict(sorted(keywords.items()))
         if signature := mock._spec_signature:  # it names an idempotency key that is passed by position
             with suppress(TypeError):
                 named = signature.bind(*args, **keywords).arguments
                 args, keywords = (), {name: named[name] for name in named if name != "self"}
-        return Call(name, effect, freeze_arguments(args, keywords))
+        return Call(name, freeze_arguments(args, keywords))
 
 
 def _find_caller(frame: FrameType) -> FrameType:
@@ -147,28 +146,17 @@ def _uses_result(caller: FrameType) -> bool:
 
 
 def _has_given_result(mock: Any) -> bool:
-    """Unlike a result that the test has set, the default one is a child of the mock."""
+    """Return whether the test has set a mock's result, or a method's of it, as for `get().json()`."""
     if mock.side_effect is not None or mock._mock_wraps is not None:
         return True
-    result = mock.return_value
-    return result is not None and inspect.getattr_static(result, "_mock_new_parent", None) is not mock
-
-
-def _may_have_state(mock: Any) -> bool:
-    """Return whether the function behind a mock may refuse or ignore a repeated call."""
-    function = mock._mock_wraps if mock.side_effect is None else mock.side_effect
-    if not isinstance(function, FunctionType):
-        return function is not None
-    try:
-        used = inspect.getclosurevars(function)
-    except ValueError:  # a variable is not yet assigned
+    defaults = (sys.modules[name].DEFAULT for name in _MODULES if name in sys.modules)
+    result = mock.return_value if mock._mock_delegate else mock._mock_return_value
+    if result is None or any(result is default for default in defaults):
+        return False
+    if inspect.getattr_static(result, "_mock_new_parent", None) is not mock:  # the default one is its child
         return True
-    return not all(map(_is_library_code, [*used.nonlocals.values(), *used.globals.values()]))
-
-
-def _is_library_code(value: object) -> bool:
-    module = value if isinstance(value, ModuleType) else inspect.getmodule(value) if callable(value) else None
-    return module is not None and module.__name__.partition(".")[0] in sys.stdlib_module_names
+    methods = (child for child in result._mock_children.values() if "_mock_wraps" in vars(child))
+    return any(map(_has_given_result, methods))
 
 
 def _save_calls(mock: Any) -> Callable[[], None]:

@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import Any
 from unittest.mock import patch
 
-from dscheck.testing.handlers.comparison.effects import Call, Effect
+from dscheck.testing.handlers.comparison.effects import Call
 from dscheck.testing.handlers.comparison.outcomes import freeze_arguments
 from dscheck.testing.handlers.execution.mocks import NoteCall
 
@@ -47,4 +47,4 @@ class Outbox:
 
 def _describe(message: Any) -> Call:
     parts = {"to": sorted(map(str, message.recipients())), "subject": str(message.subject)}
-    return Call("mail.send", Effect.IRREVERSIBLE, freeze_arguments((), {**parts, "body": str(message.body)}))
+    return Call("mail.send", freeze_arguments((), {**parts, "body": str(message.body)}))

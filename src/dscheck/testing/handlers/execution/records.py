@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from collections.abc import Hashable
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
@@ -13,7 +14,7 @@ from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.comparison.outcomes import Outcome
-from dscheck.testing.handlers.databases.base import SERVER_TIME, Store
+from dscheck.testing.handlers.databases.base import SERVER_TIME, Store, Trait
 from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
 from dscheck.testing.handlers.execution.segments import Segment
 from dscheck.testing.handlers.programs.program import Program
@@ -61,6 +62,15 @@ class Event:
     store: Store | None = None
     """The database, if this is a request."""
     footprint: Footprint = NOTHING
+    call_sites: Hashable = ()
+    time: float = 0.0
+    """The virtual time at which the request was sent."""
+
+    @property
+    def may_read_server_clock(self) -> bool:
+        if not self.store or self.store.follows_virtual_time:
+            return False
+        return Trait.CLOCK_IN_ROUTINE in self.store.traits or bool(_SERVER_TIME.search(self.text))
 
 
 @dataclass
@@ -108,12 +118,9 @@ class RunRecord:
     uses_older_loop: bool = False
     """Whether a task has used a connection of an event loop that is older than the run."""
 
-    @property
-    def reads_stopped_clock(self) -> bool:
-        """Whether a request has read the clock of a database for which sleeps have taken no time."""
-        return bool(self.skipped_seconds) and any(
-            event.store and _SERVER_TIME.search(event.text) for event in self.events
-        )
+    def list_stopped_readings(self) -> list[Event]:
+        """Return the requests that may have read the clock of a database for which sleeps took no time."""
+        return [event for event in self.events if self.skipped_seconds and event.may_read_server_clock]
 
     def add_remark(self, actor: Actor, text: str, location: str = "") -> None:
         self.events.append(Event(actor, text, location))

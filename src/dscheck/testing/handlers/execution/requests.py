@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from math import inf
 from threading import get_ident
 from typing import Any, Final, NoReturn
@@ -42,7 +42,7 @@ from dscheck.testing.handlers.execution.segments import (
     Segment,
     SegmentLog,
 )
-from dscheck.testing.handlers.execution.source_lines import list_frames, locate
+from dscheck.testing.handlers.execution.source_lines import list_call_sites, list_frames, locate
 
 SPIN_SECONDS: Final = 0.001
 """A handler that polls without sleeping is made to sleep this long now and then, so that others can run."""
@@ -121,11 +121,13 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self._require_alive(thread)
         event = Event(self.active, text, store=connection.store)
         if self.is_in_group:
-            self._place = event.location = self._locate(thread)
+            event.location, event.call_sites = self._locate(thread)
+            self._place = event.location
             self._wait_for_turn(thread)
             if self._pick_fault([Fault.CRASH]):
                 self.record.events.append(Event(self.active, f"crashes before {text}", event.location))
                 raise Crashed
+            event.time = self.clock.now
             self.record.events.append(event)
             if handler := self.record.handlers.get(self.active):
                 handler.requests += 1
@@ -221,7 +223,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             self._has_preempted = True
         return handler.fault
 
-    def _locate(self, thread: ScheduledThread) -> str:
+    def _locate(self, thread: ScheduledThread) -> tuple[str, Hashable]:
+        """Return the location of a request, and its call sites."""
         frames = list_frames(thread, None) + list_frames(None, self.active_task)
         if (handler := self.record.handlers.get(self.active)) and handler.thread is not thread:
             frames += list_frames(handler.thread, handler.task)
@@ -230,7 +233,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             for frame in frames
             if get_package(frame) not in NOT_UNDER_TEST
         )
-        return locate(frames)
+        return locate(frames), list_call_sites(frames)
 
     def _follows_last_choice(self, thread: ScheduledThread) -> bool:
         is_other_handler = (

@@ -34,7 +34,7 @@ from dscheck.testing.concurrency.scheduling.threads import (
     leave_scheduler,
 )
 from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
-from dscheck.testing.handlers.comparison.effects import Call, Effect
+from dscheck.testing.handlers.comparison.effects import Call
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Table
 from dscheck.testing.handlers.databases.relay import get_relay
@@ -94,6 +94,7 @@ class Run:
         pace: That of the wall clock, if there is a database.
         records_segments: Whether to find the footprints of the requests.
         is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
+        really_waits: Whether sleeps take real time even if it is no confirmation.
         fires_due_timers: If False, asyncio's timeouts expire only when nothing else can run. See `Replay`.
     """
 
@@ -110,6 +111,7 @@ class Run:
         pace: Pace = Pace.REAL,
         records_segments: bool = False,
         is_confirmation: bool = False,
+        really_waits: bool = False,
         fires_due_timers: bool = True,
     ) -> None:
         self._scenario, self._choices = scenario, choices
@@ -129,7 +131,9 @@ class Run:
         self._scheduler: ThreadScheduler
         self._loop: ScheduledLoop
         if scenario.stores:
-            self._schedule_requests(pace, really_waits=is_confirmation and self._has_own_clock)
+            self._schedule_requests(
+                pace, really_waits=(is_confirmation or really_waits) and self._has_own_clock
+            )
         else:
             self._schedule_instructions(logs_lines=is_confirmation)
         self._scheduler.fires_due_timers = fires_due_timers
@@ -258,7 +262,7 @@ class Run:
         describe = cache(describe)
         if is_handler and isinstance(scheduler, RelayScheduler) and scheduler.segments:
             with leave_scheduler():
-                scheduler.segments.add_mock_call(is_harmless=describe().effect is Effect.HARMLESS)
+                scheduler.segments.add_mock_call(is_harmless=describe().is_harmless)
         if not (is_handler and self._scenario.options.compare):
             return
         actor = scheduler.active if isinstance(scheduler, RelayScheduler) else current_actor.get()
@@ -267,7 +271,7 @@ class Run:
         with leave_scheduler():
             call = describe()
             self._record.outcome.calls.append(call)
-            if call.effect is not Effect.HARMLESS:
+            if not call.is_harmless:
                 self._record.add_remark(actor, f"calls {call}", locate_line(walk_stack(sys._getframe())))
 
     def _run_body(self) -> None:
@@ -399,9 +403,10 @@ class Run:
                 for error in (*scheduler.background_errors, *unretrieved)
                 if isinstance(error, Exception)
             ]
-            # A connection error that dscheck has injected may well end a background thread.
-            if errors and record.fault not in (Fault.CRASH, Fault.LOST_REPLY):
-                record.error = errors[0]
+            if record.fault in (Fault.CRASH, Fault.LOST_REPLY):
+                # A connection error that dscheck has injected may well end a background thread.
+                errors = [error for error in errors if isinstance(error, AssertionError)]
+            record.error = next(iter(errors), None)
 
 
 def _restore_data(store: Store) -> None:

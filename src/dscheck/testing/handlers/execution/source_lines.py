@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Iterable
+from functools import cache
 from types import FrameType
 from typing import Any, Final
 
@@ -50,6 +51,17 @@ def list_frames(thread: ScheduledThread | None, task: asyncio.Task[Any] | None) 
 def locate(frames: Iterable[FrameType]) -> str:
     """Return the innermost line of the user's code, or else of an installed package that is no driver."""
     return locate_line((frame, frame.f_lineno) for frame in frames)
+
+
+def list_call_sites(frames: Iterable[FrameType]) -> tuple[tuple[str, int], ...]:
+    """Return the lines of the user's own code, which distinguish the callers of a shared helper."""
+    lines = ((frame.f_code.co_filename, frame.f_lineno) for frame in frames)
+    return tuple(line for line in lines if _is_own_file(line[0]))
+
+
+@cache
+def _is_own_file(file: str) -> bool:
+    return "site-packages" not in file and is_user_code(file)
 
 
 def locate_line(lines: Iterable[tuple[FrameType, int]]) -> str:
