@@ -140,7 +140,7 @@ def test_a_removed_record_is_not_the_equal_one_that_replaces_it() -> None:
     assert find_verdict(build(("append if new", "select", "remove the selected"), "ends"), "off") is None
 
 
-def test_records_in_sets_give_a_warning() -> None:
+def test_records_in_sets_give_a_doubt() -> None:
     class Seen(Model):
         current: Entry = var(NOTHING)
         seen: set[Entry] = var(set())
@@ -153,17 +153,17 @@ def test_records_in_sets_give_a_warning() -> None:
         def holds(self) -> bool:
             return self.current is NOTHING
 
-    assert "holds applies `is` to values" in str(explore(Seen()))
+    assert "identity:holds" in str(explore(Seen()))
 
 
-def test_a_checkpoint_keeps_its_direct_runs_and_gives_a_warning(tmp_path: Path) -> None:
+def test_a_checkpoint_keeps_its_direct_runs_and_gives_a_doubt(tmp_path: Path) -> None:
     result = explore(build(("append if new",), "list"), direct="on", checkpoint=tmp_path / "saved")
-    assert (result.verdict, result.request.direct) == (Verdict.HOLDS, "on")
-    assert "holds applies `is` to values" in str(result)
+    assert (result.verdict, result.request.direct) == (Verdict.UNDECIDED, "on")
+    assert "identity:holds" in str(result)
 
 
-def test_a_comparison_that_ends_early_gives_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.checker.rules.audits.identity_search._MAX_COMPARED_RUNS", 1)
-    result = explore(build(("append if new",), "list"), strict=True)
+def test_a_comparison_that_ends_early_gives_a_doubt(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("dscheck.checker.rules.audits.repetition.MAX_RUNS", 1)
+    result = explore(build(("append if new",), "list"))
     assert result.verdict is Verdict.UNDECIDED
-    assert "holds applies `is` to values" in str(result)
+    assert "identity:holds" in str(result)

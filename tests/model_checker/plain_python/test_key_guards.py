@@ -107,7 +107,7 @@ def write_model(body):
 def test_a_guard_makes_the_order_harmless(body):
     with load_model(write_model(body)) as cls:
         result = explore(cls())
-    assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 9, ())
+    assert (result.verdict, result.states, result.account.left_out) == (Verdict.HOLDS, 9, ())
     assert "the search with ordered keys" not in result.audit_seconds
 
 

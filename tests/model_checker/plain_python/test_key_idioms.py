@@ -191,7 +191,7 @@ def write_model(body):
 def test_a_harmless_use_needs_no_second_search(body):
     with load_model(write_model(body)) as cls:
         result = explore(cls())
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
     assert "the search with ordered keys" not in result.audit_seconds
 
 

@@ -84,7 +84,7 @@ def assert_violation_is_found(program, mode="default"):
 def test_an_order_that_no_code_observes_needs_no_audit(body):
     with load_model(write_model(body).source) as cls:
         result = explore(cls())
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
     assert "the search with ordered keys" not in result.audit_seconds
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import pytest
 
 from dscheck._engine import Search
-from dscheck.checker.rules.audits.key_uses.methods import find_free_of_set_order
+from dscheck.checker.rules.audits.key_uses.methods import find_set_order_uses
 from dscheck.checker.rules.audits.key_uses.selection import KeyUses
 from dscheck.checker.rules.system import System
 from model_checker.plain_python.comparison import load_model
@@ -73,7 +73,7 @@ def analyze(*bodies, of_set=False):
         system = search(cls)
         if of_set:
             names = [f"use_{index}_of_set" for index in range(len(bodies))]
-            free = find_free_of_set_order(system, names)
+            free, _ = find_set_order_uses(system, names)
             return [Use(name not in free, name not in free) for name in names]
         found = dict(KeyUses(system)._uses)
     uses = [found[f"use_{index}"] for index in range(len(bodies))]

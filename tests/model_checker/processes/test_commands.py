@@ -40,7 +40,7 @@ from dscheck import (
 from dscheck.checker.catalogue import model_class
 from dscheck.testing import conforms
 from support.command import dscheck
-from support.doubts import list_doubts
+from support.set_orders import recording_dependences
 
 
 class Thread(Node):
@@ -257,8 +257,9 @@ def test_the_audits_see_the_code_of_a_process():
             self.last = random.random()
 
     line = Ordered.helper.__code__.co_firstlineno + 1
-    warning = "\n".join(list_doubts(explore(Ordered(), allow_vacuous=True)))
-    assert f"line {line}): the outcome depends on the order of a set" in warning
+    with recording_dependences() as found:
+        explore(Ordered())
+    assert [site.line for site, _ in found] == [line]
     with pytest.raises(HiddenState, match="random"):
         explore(Drawing())
 

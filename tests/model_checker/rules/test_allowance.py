@@ -1,13 +1,11 @@
-"""Audits, warnings and second searches keep to one allowance, unless a model observes an order."""
+"""Samples and second searches keep to one allowance, unless a model observes an order."""
 
 import pytest
 
 from dscheck import Model, Node, Verdict, action, always, choose, explore, param, process, require, var, view
 from dscheck.checker.rules.audits import allowance
 from dscheck.checker.rules.audits.allowance import Allowance
-from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
-from dscheck.checker.rules.compiled_model import CompiledModel
-from dscheck.checker.search.lint import stuck
+from dscheck.checker.search.reduction import view_audit
 from dscheck.checker.search.reduction.view_audit import ViewAudit
 from dscheck.services import Postgres
 
@@ -80,7 +78,7 @@ def test_the_audits_of_a_service_keep_to_the_allowance():
     assert -allowance.MIN_WORK / 2 < granted.left < granted.total
     strict = explore(SignUps(), strict=True)
     assert strict.verdict is Verdict.HOLDS
-    assert SAMPLED_ORDERS not in strict.account.assumptions
+    assert strict.account.left_out == ()
 
 
 class Router(Model):
@@ -101,16 +99,9 @@ class Router(Model):
 
 
 @pytest.mark.usefixtures("small_allowance")
-def test_what_a_short_audit_leaves_open_is_an_assumption_unless_more_is_requested(monkeypatch):
-    runs = count_calls(monkeypatch, CompiledModel, "run")
+def test_a_use_of_the_order_of_a_set_is_tested_whatever_the_allowance():
     result = explore(Router(), direct="off")
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, (SAMPLED_ORDERS,))
-    usual = len(runs)
-    for options in ({"strict": True}, {"audit": "all"}):
-        runs.clear()
-        result = explore(Router(), direct="off", **options)
-        assert len(runs) > 1.5 * usual
-        assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
 
 
 class Line(Model):
@@ -180,36 +171,10 @@ class Lookups(Model):
 def test_no_second_search_follows_without_evidence_of_a_use_of_an_order():
     result = explore(Lookups())
     assert result.verdict is Verdict.HOLDS
-    assert "the order of the keys in Lookups.tick" in result.account.assumptions[0]
+    assert [one.name for one in result.account.left_out] == ["key-order:Lookups.tick"]
     assert SECOND_SEARCH not in result.audit_seconds
     strict = explore(Lookups(), strict=True)
-    assert (strict.verdict, strict.account.assumptions) == (Verdict.HOLDS, ())
-
-
-class Polls(Model):
-    seed: int = var(0)
-    is_open: bool = var(False)
-
-    def setup(self):
-        self.seed = choose(range(300))
-
-    @process
-    def enter(self):
-        while not self.is_open:
-            yield
-
-    @always
-    def stays_closed(self):
-        return not self.is_open
-
-
-def test_a_graph_beyond_the_allowance_is_built_only_on_request(monkeypatch):
-    assert "polls forever" in explore(Polls()).warnings[0]
-    monkeypatch.setattr(allowance, "MIN_WORK", 0.001)
-    graphs = count_calls(monkeypatch, stuck, "_warn_from_graph")
-    explore(Polls())
-    assert not graphs
-    assert "polls forever" in explore(Polls(), strict=True).warnings[0]
+    assert (strict.verdict, strict.account.left_out) == (Verdict.HOLDS, ())
 
 
 def test_the_audit_of_a_view_ends_with_the_allowance(monkeypatch):
@@ -235,3 +200,30 @@ def test_the_audit_of_a_view_ends_with_the_allowance(monkeypatch):
     result = explore(Clock())
     assert 0 < 2 * (len(compared) - usual) < usual
     assert "behave alike" in result.account.assumptions[0]
+
+
+def test_every_merged_state_is_compared_or_the_verdict_is_undecided(monkeypatch):
+    class Wide(Model):
+        key: int = var(0)
+        is_done: bool = var(False)
+
+        def setup(self):
+            self.key = choose(range(300))
+
+        @action
+        def finish(self):
+            self.is_done = self.key != 177
+
+        @view
+        def progress(self):
+            return self.is_done
+
+        @always
+        def is_typed(self):
+            return self.is_done in (True, False)
+
+    monkeypatch.setattr(allowance, "MIN_WORK", 0.001)
+    assert [doubt.name for doubt in explore(Wide()).account.doubts] == ["wrong-view"]
+    monkeypatch.setattr(view_audit, "MAX_WORK", 0.0)
+    monkeypatch.setattr(view_audit, "_MIN_COMPARED_STATES", 0)
+    assert [doubt.name for doubt in explore(Wide()).account.doubts] == ["sampled-view"]

@@ -61,7 +61,7 @@ def explore_in_two_parts(model_class, folder, **params):
 
 
 def assert_is_proved(result):
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
     assert "the search with ordered keys" not in result.audit_seconds
     assert result.graph.system.member_methods == {"elect"}
 

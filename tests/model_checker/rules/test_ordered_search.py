@@ -108,7 +108,7 @@ def test_a_proof_does_not_rest_on_the_sample(search, monkeypatch):
     monkeypatch.setattr(dict_order, "_FOR_EVIDENCE", dict_order.Effort(0, 100))
     assert prove(NeverSwapped(), search=search).verdict is Verdict.VIOLATED
     proof = prove(Harmless(), search=search)
-    assert (proof.verdict, proof.account.assumptions) == (Verdict.HOLDS, ())
+    assert (proof.verdict, proof.account.left_out) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.slow
@@ -125,7 +125,7 @@ def test_a_goal_that_needs_another_order_is_reached():
 def test_a_correct_model_keeps_its_counts_and_its_checkpoint(tmp_path):
     for _ in range(2):
         result = explore(Harmless(), checkpoint=tmp_path)
-        assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 4, ())
+        assert (result.verdict, result.states, result.account.left_out) == (Verdict.HOLDS, 4, ())
         assert SECOND_SEARCH in result.audit_seconds
 
 
@@ -156,7 +156,7 @@ def test_a_counterexample_with_many_keys_is_replayed_in_its_real_order(arrivals,
             return len(self.held) < 9 or "".join(self.held) == "abcdegfhi"
 
     result = explore(Wide())
-    assert (result.verdict, result.states, result.account.assumptions) == (verdict, 10, ())
+    assert (result.verdict, result.states, result.account.left_out) == (verdict, 10, ())
 
 
 class Sync(Message):
@@ -212,6 +212,6 @@ def test_distinguishing_equal_dicts_adds_no_violation(model):
 def test_a_strict_search_takes_the_long_audit_only_if_the_second_search_fails(monkeypatch):
     assert SECOND_SEARCH in explore(Harmless(), strict=True).audit_seconds
     monkeypatch.setattr(ordered_search, "limit_states", lambda _: 1)
-    assert explore(Harmless()).account.assumptions
+    assert explore(Harmless()).verdict is Verdict.UNDECIDED
     result = explore(Harmless(), strict=True)
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())

@@ -96,7 +96,7 @@ def test_a_part_that_its_annotation_excludes_is_reported():
         def switch(self):
             self.lights[2] = "onn"
 
-    assert "lights[2] = 'onn' after switch()" in "".join(explore(Lights()).mistakes)
+    assert "lights[2] = 'onn' after switch()" in str(explore(Lights()))
 
 
 @pytest.mark.slow

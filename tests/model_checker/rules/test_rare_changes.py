@@ -1,4 +1,4 @@
-"""A change outside the state that only one call makes is refused, or listed as an assumption."""
+"""A change outside the state that only one call makes is refused, or is a doubt or a row."""
 
 import itertools
 import threading
@@ -7,10 +7,11 @@ from functools import lru_cache
 
 import pytest
 
-from dscheck import Model, action, always, choose, explore, require, var
-from dscheck.checker.rules.audits import cached_results, hidden_state
+from dscheck import Model, Verdict, action, always, choose, explore, require, var
+from dscheck.checker.rules.audits import cached_results, hidden_state, sampled_runs
 from dscheck.checker.search import auditing
 from dscheck.common.errors import HiddenState
+from support.doubts import name_doubts
 
 
 @pytest.fixture(autouse=True)
@@ -64,12 +65,54 @@ def test_a_change_outside_the_sample_is_refused(make_counter):
         search(lambda served: served != 13 or count() < 2)
 
 
-def test_a_sampled_audit_of_a_log_is_an_assumption(monkeypatch):
+def test_a_sampled_audit_of_a_log_is_a_row(monkeypatch):
     monkeypatch.setattr(hidden_state, "_WIDE_SAMPLE", 3)
     log = []
-    assumed = ("the changes to log affect no step or property (tested on a sample)",)
-    assert search(lambda served: not log.append(served)).account.assumptions == assumed
-    assert search(lambda served: not log.append(served), audit="all").account.assumptions == ()
+    result = search(lambda served: not log.append(served))
+    assert (result.verdict, [one.name for one in result.account.left_out]) == (
+        Verdict.HOLDS,
+        ["sampled-changes"],
+    )
+    for options in ({"audit": "all"}, {"strict": True}):
+        result = search(lambda served: not log.append(served), **options)
+        assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
+
+
+def test_a_changed_global_that_is_read_is_a_doubt_even_if_no_run_differs():
+    count = count_in_list()
+    assert name_doubts(search(lambda _: count() < 10**6, audit="all")) == ("changed-global:calls",)
+
+
+def test_a_global_that_is_only_counted_or_printed_is_allowed():
+    counts = {}
+
+    def count(served):
+        counts["all"] = counts.get("all", 0) + 1
+        counts.setdefault(served, []).append(1)
+        print(len(counts))
+        return True
+
+    assert search(count).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("direct", ["on", "off"])
+@pytest.mark.parametrize("is_pure", [True, False])
+def test_a_cache_is_tested_in_all_runs(is_pure, direct, monkeypatch):
+    monkeypatch.setattr(hidden_state, "_WIDE_SAMPLE", 3)
+    monkeypatch.setattr(sampled_runs, "_MAX_KEPT", 2)
+    cache = {}
+
+    def allow(served):
+        is_new = served not in cache
+        return cache.setdefault(served, True) and (is_pure or is_new or served != 13)
+
+    if is_pure:
+        result = search(allow, direct=direct, compile="off")
+        assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
+    else:
+        with pytest.raises(HiddenState, match="has changed cache"):
+            search(allow, direct=direct, compile="off")
 
 
 class Limiter:
@@ -79,6 +122,15 @@ class Limiter:
     def count(self):
         self.calls.append(1)
         return len(self.calls)
+
+
+class Log:
+    def __init__(self):
+        self.lines = []
+
+    def add(self):
+        self.lines.append(1)
+        return 1
 
 
 @pytest.mark.sampled(12)
@@ -122,11 +174,11 @@ def test_a_flag_that_is_set_as_its_cache_is_filled_is_refused(size, typed, given
         search(allow)
 
 
-@pytest.mark.parametrize("use", [bool, pytest.param(Limiter.count, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("use", [bool, pytest.param(Log.add, marks=pytest.mark.slow)])
 def test_a_cached_result_may_be_a_constant_or_a_log(use):
-    get = lru_cache(lambda _: Limiter())
+    get = lru_cache(lambda _: Log())
     result = search(lambda served: use(get(served % 2)) > 0)
-    assert (result.exit_code, result.account.assumptions) == (0, ())
+    assert (result.exit_code, result.account.left_out) == (0, ())
 
 
 @pytest.mark.parametrize("is_filled", [False, True])
@@ -174,8 +226,8 @@ def test_a_change_to_an_evicted_object_is_noticed(direct, monkeypatch):
 
 
 @pytest.mark.parametrize(("cls", "is_mutable"), [(dict, True), (tuple, False)])
-def test_too_many_cached_objects_are_an_assumption(cls, is_mutable, monkeypatch):
+def test_too_many_cached_objects_are_a_row(cls, is_mutable, monkeypatch):
     monkeypatch.setattr(cached_results, "_MAX_RESULTS", 3)
     get = lru_cache(lambda _: cls())
-    assumptions = search(lambda served: get(served) is not None).account.assumptions
-    assert any("cached results" in text for text in assumptions) == is_mutable
+    left_out = search(lambda served: get(served) is not None).account.left_out
+    assert any(one.name == "sampled-cached-results" for one in left_out) == is_mutable

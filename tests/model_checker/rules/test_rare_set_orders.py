@@ -1,4 +1,4 @@
-"""A dependence on a set's order in one state is found, or the verdict says that it rests on a sample."""
+"""A dependence on a set's order in one state is found, or the verdict is undecided."""
 
 from dataclasses import dataclass
 from reprlib import recursive_repr
@@ -8,8 +8,8 @@ import pytest
 from dscheck import Model, Verdict, action, always, explore, prove, require, var
 from dscheck.checker.rules.audits import sampled_runs, set_order
 from dscheck.checker.rules.audits.repetition import Effort
-from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.rules.audits.set_uses import SetUses
+from support.doubts import name_doubts
 
 
 @pytest.fixture
@@ -88,13 +88,9 @@ def rarely_print(served, hosts):
     return f"{Listing(hosts)}" if served == 3 else min(hosts)
 
 
-def has_warning(result):
-    return any("depends on the order of a set" in text for text in result.warnings)
-
-
 @pytest.mark.slow
 def test_a_small_search_finds_a_rare_loop():
-    assert has_warning(explore(build(rarely_iterate, 1_000), direct="on"))
+    assert explore(build(rarely_iterate, 1_000), direct="on").verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize(("pick", "expected"), [(use_dataclass, False), (rarely_print, True)])
@@ -108,30 +104,27 @@ def test_only_a_written_repr_may_show_an_order(pick, expected):
 @pytest.mark.usefixtures("small_sample")
 @pytest.mark.parametrize("pick", [rarely_iterate, rarely_depend, rebind, unpack, rarely_print])
 @pytest.mark.parametrize("options", [{"direct": "off"}, {"direct": "on"}, {"engine": "symbolic"}], ids=str)
-def test_a_sample_is_an_assumption_and_a_strict_search_finds_the_dependence(pick, options):
-    assert explore(build(pick), **options).account.assumptions == (SAMPLED_ORDERS,)
-    result = explore(build(pick), strict=True, **options)
-    assert result.verdict is Verdict.UNDECIDED
-    assert has_warning(result)
+def test_a_dependence_outside_the_sample_is_found(pick, options):
+    assert explore(build(pick), **options).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("small_sample")
 @pytest.mark.parametrize("kept_runs", [2, 100])
 @pytest.mark.parametrize("check", [explore, prove])
-def test_a_strict_check_decides_from_the_runs_or_the_states(check, kept_runs, monkeypatch):
+def test_a_suspect_is_decided_from_the_runs_or_the_states(check, kept_runs, monkeypatch):
     monkeypatch.setattr(sampled_runs, "_MAX_KEPT", kept_runs)
     result = check(build(never_depend), strict=True)
-    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
-    assert has_warning(check(build(rarely_depend), strict=True))
+    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
+    assert check(build(rarely_depend)).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("small_sample")
-def test_each_remedy_decides_what_a_strict_search_cannot(monkeypatch):
-    monkeypatch.setitem(set_order._BY_MODE, "strict", (Effort(2, 2), 100))
-    result = explore(build(never_depend), strict=True)
-    assert result.verdict is Verdict.UNDECIDED
-    assert "the order of sets does not matter to serve" in str(result)
-    assert explore(build(never_depend), strict=True, audit="all").verdict is Verdict.HOLDS
-    assert explore(build(sort_first), strict=True).verdict is Verdict.HOLDS
+def test_each_remedy_decides_what_the_limit_leaves_open(monkeypatch):
+    monkeypatch.setattr(set_order, "_FOR_SUSPECT", (Effort(2, 2), 100))
+    assert name_doubts(explore(build(never_depend))) == ("set-order:serve",)
+    assert explore(build(never_depend), audit="all").verdict is Verdict.HOLDS
+    assert explore(build(never_depend), time=3600).verdict is Verdict.HOLDS
+    assert explore(build(never_depend), accept="set-order:serve").verdict is Verdict.HOLDS
+    assert explore(build(sort_first)).verdict is Verdict.HOLDS

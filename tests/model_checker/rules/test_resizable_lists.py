@@ -160,7 +160,7 @@ CHANGES = [
 def summarize(source, **options):
     with load_model(source) as cls:
         result = explore(cls(), **options)
-    return result.sentence(), result.states, result.transitions, result.mistakes
+    return result.sentence(), result.states, result.transitions, result.lint_account.doubts
 
 
 @pytest.mark.exhaustive

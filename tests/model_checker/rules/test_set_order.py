@@ -1,20 +1,19 @@
-"""A method that depends on the order of a set gets a warning with its line, and no other method does."""
+"""A method that depends on the order of a set is found with its line, and no other method is."""
 
 from __future__ import annotations
 
-import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from textwrap import dedent, indent
 
 import pytest
 
-from dscheck import Verdict, explore, follow, prove
+from dscheck import Verdict, explore, prove
 from dscheck.checker.catalogue import load_class, model_class
-from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS
 from dscheck.checker.rules.system import System
-from dscheck.checker.search import walks
 from dscheck.common.errors import HiddenState
+from support.doubts import name_doubts
+from support.set_orders import recording_dependences
 
 pytestmark = pytest.mark.slow
 
@@ -148,39 +147,28 @@ def write_model(folder: Path, use="pass", *, handler="pass", members="", network
     return load_class(path, "Subject")()
 
 
-def list_dependences(folder: Path, result) -> list[tuple[str, str]]:
-    """Return the methods and the text of the line of each warning."""
+def search(folder: Path, model, check=explore, **options) -> list[tuple[str, str]]:
+    """Return the method and the text of the line of each dependence."""
+    with recording_dependences() as found:
+        check(model, **options)
     lines = (folder / "subject.py").read_text().splitlines()
-    pattern = r"(.*) \(subject.py, line (\d+)\): the outcome depends on the order of a set"
-    matches = filter(None, (re.match(pattern, warning) for warning in result.warnings))
-    return [(match[1], lines[int(match[2]) - 1].strip()) for match in matches]
+    return [(method, lines[site.line - 1].strip()) for site, method in sorted(found)]
 
 
-def search(folder: Path, model, **options) -> list[tuple[str, str]]:
-    return list_dependences(folder, explore(model, deadlock=False, **options))
+def list_order_doubts(result) -> list[str]:
+    return [name for name in name_doubts(result) if name.startswith("set-order")]
 
 
 PICK = "self.result = next(iter(self.finite), None)"
 
 
-def test_a_dependence_is_a_warning_and_an_assumption_and_changes_no_count(tmp_path):
+def test_a_dependence_is_searched_and_the_code_is_restored(tmp_path):
     model = write_model(tmp_path, PICK)
     code = type(model).use.__code__
-    result, unaudited = explore(model, deadlock=False), explore(model, deadlock=False, audit="none")
-    assert list_dependences(tmp_path, result) == [("use", PICK)]
-    assert re.fullmatch(r"one order of the set in subject.py, line \d+", result.account.assumptions[-1])
-    assert (result.verdict, result.states) == (Verdict.HOLDS, unaudited.states)
+    result, unaudited = explore(model), explore(model, audit="none")
+    assert (list_order_doubts(result), result.account.left_out) == ([], ())
+    assert (unaudited.states, result.states) == (16, 21)
     assert type(model).use.__code__ is code
-
-
-def test_a_dependence_is_undecided_under_strict(tmp_path):
-    send = "\nself.p.send(self.q, Hello(names=0))"
-    assert (
-        explore(write_model(tmp_path, PICK + send), deadlock=False, strict=True).verdict is Verdict.UNDECIDED
-    )
-    (tmp_path := tmp_path / "fixed").mkdir()
-    fixed = write_model(tmp_path, "self.result = min(self.finite, default=None)" + send)
-    assert explore(fixed, deadlock=False, strict=True).verdict is Verdict.HOLDS
 
 
 @pytest.mark.sampled(ci=6)
@@ -269,9 +257,9 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
     ],
 )
 def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
-    result = explore(write_model(tmp_path, use), deadlock=False)
-    assert result.verdict is Verdict.HOLDS
-    assert not [text for text in (*result.warnings, *result.account.assumptions) if "of a set" in text]
+    with recording_dependences() as found:
+        result = explore(write_model(tmp_path, use))
+    assert (found, list_order_doubts(result), result.account.left_out) == (set(), [], ())
 
 
 @pytest.mark.sampled(ci=2)
@@ -285,10 +273,8 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
         "self.result = [*self.log] = self.frozen",
     ],
 )
-def test_a_set_in_code_whose_order_cannot_be_selected_is_an_assumption(tmp_path, use):
-    model = write_model(tmp_path, use)
-    assert SAMPLED_ORDERS in explore(model, deadlock=False).account.assumptions
-    assert explore(model, deadlock=False, strict=True).verdict is Verdict.UNDECIDED
+def test_a_set_in_code_whose_order_cannot_be_selected_is_a_doubt(tmp_path, use):
+    assert list_order_doubts(explore(write_model(tmp_path, use))) == ["set-order:use"]
 
 
 @pytest.mark.sampled(ci=2)
@@ -325,7 +311,7 @@ def test_an_error_for_differing_runs_names_a_set_that_may_cause_it(tmp_path, mon
 
     monkeypatch.setattr(System, "audit", fail)
     with pytest.raises(
-        HiddenState, match=r"different outcome. The cause may be use \(subject.py, line \d+\)"
+        HiddenState, match=r"different outcome. The cause may be that use \(subject.py, line \d+\)"
     ):
         explore(write_model(tmp_path, PICK))
 
@@ -362,14 +348,15 @@ def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
 def test_a_property_may_depend_on_the_order(tmp_path, decorator, result):
     model = write_model(tmp_path, members=f"@{decorator}\ndef checked(self):\n    return {result}")
     assert search(tmp_path, model) == [("checked", f"return {result}")]
+    assert list_order_doubts(explore(model)) == ["set-order:checked"]
 
 
-@pytest.mark.parametrize(("wrong", "expected"), [("len(self.finite) == 2", [("use", PICK)]), ("True", [])])
-def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_path, wrong, expected):
+@pytest.mark.parametrize(("wrong", "expected"), [("len(self.finite) == 2", 1), ("True", 0)])
+def test_a_counterexample_has_a_note_only_if_it_depends_on_the_order(tmp_path, wrong, expected):
     members = f"@always\ndef checked(self):\n    return not (self.result == 'a' and {wrong})"
     result = explore(write_model(tmp_path, PICK, members=members), deadlock=False)
     assert result.verdict is Verdict.VIOLATED
-    assert list_dependences(tmp_path, result) == expected
+    assert sum("depends on the order of a set" in note for note in result.notes) == expected
 
 
 @pytest.mark.sampled(ci=3)
@@ -384,32 +371,23 @@ def test_a_counterexample_has_the_warning_only_if_it_depends_on_the_order(tmp_pa
     ],
     ids=str,
 )
-def test_every_kind_of_search_gives_the_warning(tmp_path, options):
+def test_every_kind_of_search_finds_the_dependence(tmp_path, options):
     assert search(tmp_path, write_model(tmp_path, PICK), **options) == [("use", PICK)]
 
 
 @pytest.mark.exhaustive
-def test_walks_in_several_parts_keep_the_assumption(tmp_path, monkeypatch):
-    monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
-    result = explore(write_model(tmp_path, PICK), deadlock=False, walks=20, length=4, workers=1)
-    assert sum("one order of the set" in text for text in result.account.assumptions) == 1
-
-
-@pytest.mark.exhaustive
-def test_concurrent_searches_of_one_class_all_give_the_warning(tmp_path):
+def test_concurrent_searches_of_one_class_all_try_the_other_orders(tmp_path):
     cls = type(write_model(tmp_path, PICK))
     with ThreadPoolExecutor(3) as threads:
-        found = list(threads.map(lambda _: search(tmp_path, cls()), range(6)))
-    assert found == [[("use", PICK)]] * 6
+        assert list(threads.map(lambda _: explore(cls()).states, range(6))) == [21] * 6
 
 
-def test_a_proof_gives_the_warning(tmp_path):
-    proof = prove(write_model(tmp_path, PICK))
-    assert (proof.verdict, list_dependences(tmp_path, proof)) == (Verdict.HOLDS, [("use", PICK)])
+def test_a_proof_finds_the_dependence(tmp_path):
+    assert search(tmp_path, write_model(tmp_path, PICK), prove, infer=False) == [("use", PICK)]
 
 
 @pytest.mark.exhaustive
-def test_a_model_with_shared_containers_gives_the_warning(tmp_path):
+def test_a_model_with_shared_containers_is_audited(tmp_path):
     members = """
         @action
         def share(self):
@@ -440,16 +418,6 @@ def test_a_dict_in_a_value_hands_the_order_of_a_set_on_to_a_later_step(tmp_path)
     """
     use = "self.nested[0] = {name: 1 for name in self.finite}"
     assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
-
-
-@pytest.mark.parametrize(("elected", "count"), [("b", 1), ("c", 0)])
-def test_a_refuted_log_has_a_warning_if_it_fits_another_order(tmp_path, elected, count):
-    log = [{"action": "add", "name": name} for name in "ab"] + [{"action": "use", "result": elected}]
-    result = follow(write_model(tmp_path, PICK), log)
-    assert result.verdict is Verdict.VIOLATED
-    assert (
-        sum("another order of the set in subject.py, line" in one for one in result.account.warnings) == count
-    )
 
 
 @pytest.mark.exhaustive

@@ -8,6 +8,7 @@ import pytest
 from dscheck import Message, Model, Node, action, always, explore, receive, require, var
 from dscheck.checker.rules.audits import set_order
 from dscheck.checker.rules.audits.repetition import Effort
+from support.set_orders import recording_dependences
 
 pytestmark = pytest.mark.sampled(6)
 
@@ -250,8 +251,9 @@ class IteratesLoopVariable(Hosts):
 )
 def test_a_discarded_order_is_decided_without_a_sample(model, monkeypatch):
     monkeypatch.setattr(set_order, "_FOR_SMALL_SEARCH", (Effort(0, 0), 0))
+    monkeypatch.setattr(set_order, "_FOR_SUSPECT", (Effort(0, 0), 0))
     result = explore(model(), deadlock=False)
-    assert (result.account.assumptions, result.warnings) == ((), ())
+    assert result.account.left_out == ()
 
 
 @pytest.mark.parametrize(
@@ -264,6 +266,7 @@ def test_a_discarded_order_is_decided_without_a_sample(model, monkeypatch):
         *(ChangesHelper, ChangesVariableInProperty),
     ],
 )
-def test_a_similar_loop_that_shows_the_order_gets_a_warning(model):
-    warnings = explore(model(), deadlock=False).warnings
-    assert any("depends on the order of a set" in text for text in warnings)
+def test_a_similar_loop_that_shows_the_order_is_found(model):
+    with recording_dependences() as found:
+        explore(model(), deadlock=False)
+    assert found

@@ -292,7 +292,7 @@ def test_at_a_debuggers_prompt_the_account_says_that_clocks_were_not_watched():
 
     with tracing(prompt):
         (lambda: None)()
-    assumed = ["no method reads a clock" in " ".join(result.account.assumptions) for result in results]
+    assumed = [any(one.name == "unwatched-clocks" for one in result.account.doubts) for result in results]
     assert assumed == [True, False]
 
 
@@ -300,6 +300,16 @@ def test_at_a_debuggers_prompt_the_account_says_that_clocks_were_not_watched():
 def test_randomness_is_refused_by_every_engine(check):
     with pytest.raises(HiddenState, match="random number"):
         check(model(step=DRAWS["function"]))
+
+
+@pytest.mark.parametrize("draw", [random.random, lambda: random.Random().random(), uuid.uuid4])
+def test_randomness_is_refused_in_setup(draw):
+    with pytest.raises(HiddenState, match=r"setup depends on .* random number"):
+        model(make=lambda *_: draw() and None)
+
+
+def test_setup_may_draw_from_a_generator_that_it_has_seeded():
+    assert explore(model(make=lambda *_: random.Random(1).random()), deadlock=False).is_finished
 
 
 def test_numpy_randomness_is_refused():
@@ -456,9 +466,9 @@ def test_a_change_that_the_next_run_reverses_is_noticed_late_in_a_search(direct,
 
 @pytest.mark.parametrize(
     ("audit", "assumed"),
-    [("none", ("the changes to log affect no step or property (not tested)",)), ("sample", ())],
+    [("none", ["the effect of the changes to log (not tested)"]), ("sample", [])],
 )
-def test_without_the_audit_a_changed_global_is_an_assumption(audit, assumed):
+def test_without_the_audit_a_changed_global_is_a_row(audit, assumed):
     log = []
     result = explore(model(step=lambda m, s: log.append(1)), deadlock=False, audit=audit)
-    assert result.account.assumptions == assumed
+    assert list(map(str, result.account.left_out)) == assumed

@@ -82,20 +82,13 @@ def test_a_changed_global_is_undecided_if_the_limit_ends_its_audit(slow_down):
     slow_down("start_precision_audit")
     result = explore(make_migration(), time=HOUR)
     assert result.verdict is Verdict.UNDECIDED
-    assert "whether the changes to features matter" in result.account.obstacle
+    assert {doubt.name for doubt in result.account.doubts} == {"audit-stopped", "changed-global:features"}
 
 
 @pytest.mark.parametrize(
     "check", [explore, pytest.param(partial(prove, infer=False), marks=pytest.mark.slow)]
 )
-def test_a_strict_check_is_undecided_if_the_limit_ends_its_audit(check, slow_down):
-    assert check(Toggle(), time=HOUR, strict=True).verdict is Verdict.HOLDS
+def test_a_check_is_undecided_if_the_limit_ends_its_audit(check, slow_down):
+    assert check(Toggle(), time=HOUR).verdict is Verdict.HOLDS
     slow_down("audit")
-    assert check(Toggle(), time=HOUR, strict=True).verdict is Verdict.UNDECIDED
-
-
-def test_another_search_has_a_warning(slow_down):
-    slow_down("start_precision_audit")
-    result = explore(Toggle(), time=HOUR)
-    assert result.verdict is Verdict.HOLDS
-    assert result.warnings == ("the audit stopped early, after 0 runs",)
+    assert check(Toggle(), time=HOUR).verdict is Verdict.UNDECIDED

@@ -57,8 +57,8 @@ def test_an_interrupted_audit_keeps_the_result(monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setattr(System, "audit", interrupt)
     result = explore(Ladder(), audit="all")
-    assert result.sentence() == "Ladder holds in all its 5 states"
-    assert list_doubts(result) == ("the audit stopped early, after 0 runs",)
+    assert (result.exit_code, result.states) == (3, 5)
+    assert list_doubts(result)[0].startswith("the audit stopped early, after 0 runs")
 
 
 @pytest.mark.slow

@@ -41,6 +41,7 @@ When a method runs:
                                        the proxy of a list, its value, and its pending changes
     shapes.py, parts.py                split nested values into parts, and give a run proxies for them
     presentation.py                    the hook by which a service presents its state in traces
+    randomness.py, logged_values.py    detect random numbers, and clocks whose time is not only logged
     printing.py                        captures what a method prints
     copies.py                          `copy` and `deepcopy` of nodes
     conditions.py                      rejects guards and results that are true by mistake

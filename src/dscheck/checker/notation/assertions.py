@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
 from dscheck.checker.notation.closures import list_captured
+from dscheck.checker.notation.code_index.libraries import find_module, find_package
+from dscheck.common.assert_messages import explain_message_condition
 from dscheck.common.errors import ModelError
 from dscheck.common.syntax import find_definition, list_bound_names, list_parameters, list_syntax, walk_scope
 from dscheck.common.user_frames import PACKAGE, frames_of, is_user_code
@@ -90,6 +92,17 @@ def reject_unchecked_path(declared: Declared, model: Model) -> None:
     body = _Body.find(model, declared.method)
     if declared.kind in MAY_ASSERT and body is not None and body.has_check():
         raise _build_error(declared, next(body.find_problems()))
+
+
+def reject_conditions_as_messages(model: Model) -> None:
+    """Raise ModelError for `assert a, b` in the user's code, if `b` is a condition."""
+    index = model.layout.code
+    for function in index.list_functions(index.with_setup):
+        code, module = function.__code__, find_module(function)
+        if find_package(module) != "dscheck" and not index.libraries.is_third_party(module):
+            for node in list_syntax(code) or ():
+                if isinstance(node, ast.Assert) and (text := explain_message_condition(node)):
+                    raise ModelError(f"{code.co_filename}, line {node.lineno}: {code.co_qualname}: {text}")
 
 
 def reject_stripped_asserts(model: Model) -> None:

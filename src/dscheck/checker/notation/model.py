@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, cast
 
 from dscheck._compat.restored_names import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
+from dscheck.checker.notation.assertions import reject_conditions_as_messages, reject_stripped_asserts
 from dscheck.checker.notation.behaviour import Behaviour
 from dscheck.checker.notation.constants import (
     VariableOwner,
@@ -137,9 +138,8 @@ class Model(VariableOwner):
             if conflict and not _fall_back(self, params, conflict):
                 _initialize(self, cls, params)  # the failed attempts have overwritten it
         vars(self)["_given_parameters"] = frozenset(params)
+        reject_conditions_as_messages(self)
         if not __debug__:
-            from dscheck.checker.notation.assertions import reject_stripped_asserts
-
             reject_stripped_asserts(self)
 
     def setup(self) -> None:

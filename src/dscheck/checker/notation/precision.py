@@ -16,6 +16,7 @@ caller starts again with the same model at a higher precision:
     an object, or `is` on a constant                       `modules` or `singletons`      (singleton_watch.py)
     an import of a module that is not loaded yet           that module in `imports`        (code_index/)
     a remote call that is cancelled before it has run      `cancels_calls`                 (cancellation.py)
+    a step whose outcome changes with the order of a set   that step in `set_orders`       (chosen_orders.py)
 
 The precision only grows, so there are few such restarts.
 """
@@ -75,6 +76,8 @@ class Precision(NamedTuple):
     """The user's modules that a step is the first to import. They are loaded before the search."""
     cancels_calls: bool = False
     """Whether the requests of cancelled calls are messages, which have a handler."""
+    set_orders: frozenset[str] = frozenset()
+    """The names of the steps in which the order of each set is a choice."""
 
     def keeps_order(self, label: HolderName) -> bool:
         return self.keeps_all_orders or label in self.ordered

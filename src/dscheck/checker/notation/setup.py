@@ -32,6 +32,7 @@ from dscheck.checker.notation.precision import (
     repeat_precisely,
     requested_precision,
 )
+from dscheck.checker.notation.randomness import forbid_nondeterministic_setup
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.variables import Variable, update_declarations, variables_of
@@ -73,7 +74,8 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
     layout = Layout(model, tuple(draft.nodes), draft.domains, draft.written.values())
     layout.singletons.continue_from(draft.layout.singletons)
     results = _Results(layout, original_attributes)
-    runner.run_all(layout, results.add)
+    with forbid_nondeterministic_setup(f"{model}.setup", layout.code):
+        runner.run_all(layout, results.add)
     results.restore_attributes()
     layout.sharing.end_setup()
     vars(model)["_setup_run"] = None  # set-up is over

@@ -32,6 +32,7 @@ from dscheck.checker.rules.instances import (
     CONDITION,
     CONJUNCT,
     CONTINUATION,
+    ORDER_CHECK,
     PREDICATES,
     STEPS,
     Instance,
@@ -73,6 +74,7 @@ _TREE_KINDS = {
     **dict.fromkeys((*LIVENESS, CONDITION), "live"),
     "every_step": "across",
     CONTINUATION: "onward",
+    ORDER_CHECK: "onward",  # a search evaluates such a tree only if another leads to it
     "refines": "map",
 }
 """The engine's name for each kind of instance, where it differs."""

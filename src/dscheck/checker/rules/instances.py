@@ -76,7 +76,9 @@ SYMMETRY_CHECK = "likeness"
 and that of CONTINUATION are the engine's names."""
 LOCAL = "local"
 """The kind of a tree with the local steps of a process; see reduction/local_steps.py."""
-DERIVED = (SYMMETRY_CHECK, LOCAL)
+ORDER_CHECK = "order check"
+"""The kind of a tree with the states in which an instance was tested with the other orders of its sets."""
+DERIVED = (SYMMETRY_CHECK, LOCAL, ORDER_CHECK)
 """The kinds whose trees are derived from other trees, and have no method to run."""
 
 
@@ -125,6 +127,8 @@ class Instance:
     formula: Formula | None = field(default=None, compare=False)
     """For a @temporal property, its formula; for a CONDITION, that part of it."""
     conjunct: ConjunctOf | None = None
+    chooses_orders: bool = False
+    """Whether `perform` makes the order of each set a choice, which `source` alone does not."""
 
     @property
     def method(self) -> Hashable:

@@ -26,7 +26,7 @@ from dscheck._compat.translation import translate_name
 from dscheck._engine import NO_MEMBER
 from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import CannotSplit, requested_precision
+from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules import phases
@@ -37,7 +37,7 @@ from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
 from dscheck.checker.rules.audits.repeated_orders import Scope
 from dscheck.checker.rules.audits.sampled_runs import SampledRuns
-from dscheck.checker.rules.audits.set_dependences import SAMPLED_ORDERS, Dependence, assume_order
+from dscheck.checker.rules.audits.set_dependences import SetOrderFindings
 from dscheck.checker.rules.audits.stand_ins import StandInAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.compiled_model import CompiledModel
@@ -47,6 +47,7 @@ from dscheck.checker.rules.direct.runner import DirectRunner
 from dscheck.checker.rules.instances import (
     CONTINUATION,
     LOCAL,
+    ORDER_CHECK,
     STEPS,
     SYMMETRY_CHECK,
     Instance,
@@ -66,6 +67,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Report, Search
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.marks import Declared
+    from dscheck.checker.rules.audits.chosen_orders import OrderChooser
     from dscheck.checker.rules.instances import EngineFinding
     from dscheck.checker.rules.members.steps import ActionNarrower
     from dscheck.checker.rules.reduction.local_steps import Locality, LocalSteps
@@ -99,6 +101,7 @@ class System(CompiledModel):
         compile_mode: Compile = "on",
         legacy: bool = False,
         unsplit: Container[str] | None = None,
+        is_abstract: bool = False,
     ) -> None:
         """`only` filters the steps, to search a subset of the model's behaviours.
 
@@ -108,22 +111,22 @@ class System(CompiledModel):
         compiled. `legacy` numbers the values as an old checkpoint did, so that it can be resumed.
 
         With `unsplit`, values and invariants are split into parts, except those with these labels. The caller
-        must then handle CannotSplit.
+        must then handle CannotSplit. `is_abstract` is for the model that another refines, which further
+        choices would make more permissive.
         """
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy, unsplit=unsplit)
         self.allowance = Part()
-        """The work that the audits and warnings may take. Only `explore` limits it."""
+        """The work that the audits may take. Only `explore` limits it."""
         self.sampled_runs = SampledRuns(self.instances)
         self.dict_order_audit = DictOrderAudit(self, self.sampled_runs)
         self.direct = DirectRunner(self, direct, compile_mode, self.sampled_runs)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.stand_in_audit = StandInAudit(self, self.direct)
-        self.identity_audit = IdentityAudit(self, self.direct)
-        self.set_order_dependences: list[Dependence] = []
-        """What `audit_set_order` has found."""
-        self.set_order_undecided: list[str] = []
-        """The methods that it has tested only on a sample."""
+        self.identity_audit = IdentityAudit(self, self.direct, self.sampled_runs)
+        self.set_orders = SetOrderFindings()
+        self.set_order_dependences = self.set_orders.dependences
+        self._chosen_orders = frozenset() if is_abstract else model.layout.precision.set_orders
         self._properties, self._only, self._seed = properties, only, seed
         self._unsplit = unsplit
         self._tried_splitting: set[str] = set()
@@ -147,9 +150,30 @@ class System(CompiledModel):
         for instance in instances:
             if self._only is not None and instance.kind in STEPS and not self._only(instance):
                 continue
-            tree = self._add_tree(instance)
+            chooses_orders = instance.kind in STEPS and instance.name in self._chosen_orders
+            tree = self._add_tree(self._order_chooser.wrap(instance) if chooses_orders else instance)
             if self.has_symmetry:
                 self._add_symmetry_check(tree)
+
+    @cached_property
+    def _order_chooser(self) -> OrderChooser:
+        from dscheck.checker.rules.audits.chosen_orders import OrderChooser
+
+        return OrderChooser(self.model, self.set_orders)
+
+    def require_chosen_orders(self, tree: int, state: State) -> None:
+        """Raise NeedsPrecision if a saved step, which has too many choices, may have chosen a set's order."""
+        from dscheck.checker.rules.audits.set_order import lists_set
+
+        if not (instance := self.instances[tree]).chooses_orders and lists_set(self, tree, state):
+            reason = f"the saved choices of {instance.name} may include the order of a set"
+            raise NeedsPrecision(reason, Precision(set_orders=frozenset([instance.name])))
+
+    def add_order_check(self, tree: int) -> int:
+        """Return a new, empty tree in which the audit of sets notes where it has tested an instance."""
+        instance = self.instances[tree]
+        name = f"orders of {instance.name}"
+        return self._add_tree(Instance(ORDER_CHECK, name, instance.args, instance.source, instance.perform))
 
     def _add_refinement(self, declared: Declared) -> None:
         if self.spec is not None:
@@ -159,7 +183,9 @@ class System(CompiledModel):
         spec = _create_abstract_model(declared, self.model)
         surroundings = self.surroundings and Surroundings(spec)
         legacy = self.encoding.is_legacy
-        self.spec = System(spec, properties=(), seed=self._seed, surroundings=surroundings, legacy=legacy)
+        self.spec = System(
+            spec, properties=(), seed=self._seed, surroundings=surroundings, legacy=legacy, is_abstract=True
+        )
         # The mapping assigns the abstract model's variables, and the engine applies these writes to a state
         # in which every number is 0. For a possible member of a set or dict, 0 means "absent". So the state
         # with the declared values (`default`) must be all zeros too.
@@ -231,7 +257,7 @@ class System(CompiledModel):
         return work + (self.spec.estimate_python_work() if self.spec else 0.0)
 
     def search_within_allowance(self, search: Search, **options: Any) -> Report:
-        """Search for an audit or a warning, until all runs of this system have taken the allowance."""
+        """Search for an audit, until all runs of this system have taken the allowance."""
         work, stored = self.allowance.total, len(self.initial)
         while True:
             report = search.breadth_first(pause_states=None if work == inf else 2 * stored, **options)
@@ -253,16 +279,10 @@ class System(CompiledModel):
         return build_audit_account(self)
 
     def list_assumptions(self) -> list[str]:
-        """Return where the search may differ from Python, as far as it has not ruled that out."""
+        """Return what no audit can test."""
+        layout = self.encoding.layout
         abstract = self.spec.list_assumptions() if self.spec else []
-        uses_of_type = self.encoding.layout.type_substitutes.list_assumptions()
-        unexamined = self.encoding.layout.code.list_assumptions()
-        unwatched = self.surroundings.list_assumptions() if self.surroundings else []
-        orders = [*self.dict_order_audit.describe_assumption(), *assume_order(self.set_order_dependences)]
-        if self.set_order_undecided:
-            orders.append(SAMPLED_ORDERS)
-        limits = sorted(self.encoding.layout.processes.assumptions)
-        return [*orders, *uses_of_type, *unexamined, *unwatched, *limits, *abstract]
+        return [*layout.code.list_assumptions(), *sorted(layout.processes.assumptions), *abstract]
 
     # -- queries of the engine
 
@@ -348,7 +368,11 @@ class System(CompiledModel):
         if self.instances[tree].kind != "action" or tree in self.narrowed or not self.may_narrow:
             return
         method = self.direct.policy.method_of(tree)
-        if method.tracked_cost < MIN_NARROWING_COST or method.name in unsplit:
+        if (
+            method.tracked_cost < MIN_NARROWING_COST
+            or method.name in unsplit
+            or self.instances[tree].chooses_orders
+        ):
             return
         self._narrowing_trials[method.name] += 1
         if self._narrowing_trials[method.name] > _MAX_NARROWING_TRIALS or not self.encoding.slots.groups():

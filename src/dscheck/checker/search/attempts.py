@@ -3,8 +3,8 @@
 Each attempt is an `Exploration`. In five cases the search is repeated:
 
 * The model compares values with `is`, and had direct runs. The next search tracks every run, for the audit.
-* The model depends on the order of a dict's keys, or changes a shared container. The next search records that
-  in its states; see notation/precision.py.
+* The model depends on the order of a dict's keys or of a set, or changes a shared container. The next search
+  has that in its states or choices; see notation/precision.py.
 * The audit cannot try all orders of the keys. Another search decides; see ordered_search.py.
 * A value changes its shape. The next search does not split it; see notation/shapes.py.
 * A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
@@ -65,7 +65,7 @@ class Attempts:
         has_verdict = result.is_finished or result.finding is not None
         if not has_verdict or self.budget.is_expired:
             return result
-        if not any(exploration.system.dict_order_audit.describe_assumption()):
+        if not exploration.system.dict_order_audit.is_open:
             return result
         started = self.budget.elapsed()
         if request.audit == "none":

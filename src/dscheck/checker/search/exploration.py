@@ -154,7 +154,10 @@ class Exploration:
     @collecting_unawaited()
     def finish_audit(self, result: Result, search_again: Stage | None) -> Result:
         """Run the last stages of the audit of the order of keys, and update the verdict of its result."""
-        with self._surroundings.undoing_on_restart(), suppress(KeyboardInterrupt):  # the assumption remains
+        with (
+            self._surroundings.undoing_on_restart(),
+            suppress(KeyboardInterrupt),
+        ):  # the account has what is open
             self._system.finish_precision_audit(search_again)
         return self._add_verdict(result)
 
@@ -193,7 +196,9 @@ class Exploration:
                     self._audit_view(report, liveness)
                 # To the engine, a limit may look like Ctrl-C. `resolve_stop` gives the true reason.
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
-                self._auditor.run(self._system, report, self._search if self._keeps_states else None)
+                is_violated = liveness is not None and liveness.finding is not None
+                states = self._search if self._keeps_states else None
+                self._auditor.run(self._system, report, states, is_violated=is_violated)
         except NeedsPrecision as error:
             if (diagnosis := current_diagnosis.get()) is not None:
                 diagnosis.note_restart(error)
@@ -231,6 +236,9 @@ class Exploration:
 
     def _add_verdict(self, result: Result) -> Result:
         of_view = Account(untested=() if self._view_doubt is None else (self._view_doubt,))
+        if result.finding is not None:
+            dependences = self._system.set_orders.describe_dependences()
+            result = replace(result, notes=(*result.notes, *(text for _, text in dependences)))
         return add_verdict(self._system, result, of_view + self._auditor.build_account(self._system, result))
 
     def _diagnose(self, states: int) -> None:
@@ -477,13 +485,15 @@ class Exploration:
     def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
         if self._quotient is None or self._search is None or (liveness and liveness.finding):
             return
+        from dscheck.checker.search.reduction.view_audit import WRONG_VIEW, ViewAudit
+
         if liveness is not None and liveness.unconfirmed:
             name = self._quotient.name
             reason = f"{liveness.unconfirmed} has a counterexample under {name} that the model cannot replay"
-            self._view_doubt = Doubt(reason, "add what the steps and properties depend on to the view")
+            self._view_doubt = Doubt(
+                reason, "add what the steps and properties depend on to the view", name=WRONG_VIEW
+            )
         elif report.stop in ("exhausted", "depth"):
-            from dscheck.checker.search.reduction.view_audit import ViewAudit
-
             assert isinstance(report, Report)
             audit = ViewAudit(self._system, self._search, self._quotient, self._request, self._budget)
             with phases.auditing("the view"):

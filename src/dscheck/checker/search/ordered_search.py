@@ -4,8 +4,8 @@ A counterexample is replayed with Python's order. Any other result is compared w
 whose states record the order of the dicts in question. If they agree, the first is reported: its counts treat
 equal dicts as one state, as `==` does.
 
-Unless the model is known to observe such an order, the second search gets only what the audits have left of
-their allowance.
+The same goes for a model that may apply `is` to shared containers. Unless the model is known to observe such
+an order or sharing, the second search gets only what the audits have left of their allowance.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.rules import phases
 from dscheck.checker.rules.audits.allowance import Allowance
 from dscheck.checker.rules.audits.dict_order import Answer, Dependent, Open, leave_open
+from dscheck.checker.rules.audits.shared_containers import find_sharing_precision
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auto_walks import add_walks
 from dscheck.checker.search.request import Request
@@ -52,30 +53,37 @@ class SecondSearch:
 
     def decide(self, labels: frozenset[HolderName]) -> Answer:
         first, dicts = self._first, labels - {IDENTITY}
-        if not dicts:
+        if first.finding is None and self._system.dict_order_audit.may_compare_shared:
+            searched, needed = (
+                labels,
+                find_sharing_precision(self._system.model.layout).join(Precision(dicts)),
+            )
+        else:
+            searched, needed = dicts, Precision(dicts)
+        if not searched:
             return Open(labels)
         if _is_replayable(first):
             with Phase(phases.ORDERED_SEARCH, is_whole=True):
                 is_real = _replays(self._system.model, first)
             return leave_open(labels - dicts) if is_real else record_orders(dicts)
-        if not first.audit_is_complete or (second := self._search_ordered(dicts)) is None:
+        if not first.audit_is_complete or (second := self._search_ordered(needed)) is None:
             return Open(labels)
         if _agree(first, second):
-            return leave_open(labels - dicts)
+            return leave_open(labels - searched)
         if second.finding is None:
             second = add_walks(second, first.auto_walks)
         self.replacement = second
         return Dependent(None)
 
-    def _search_ordered(self, labels: frozenset[HolderName]) -> Result | None:
-        """Search with these dicts in order. Return None if that decides nothing."""
+    def _search_ordered(self, needed: Precision) -> Result | None:
+        """Search with this precision. Return None if that decides nothing."""
         limit, affordable = limit_states(self._first), self._count_affordable_states()
         if affordable <= self._first.states:
             return None
         if affordable < (limit or inf):
             limit = int(affordable)
         with Phase(phases.ORDERED_SEARCH, is_whole=True):
-            model = with_precision(self._system.model, Precision(labels))
+            model = with_precision(self._system.model, needed)
             model, second = self._search(model, _adapt_request(self._request), limit, self._allowance)
             if second.stop == "interrupted":
                 raise KeyboardInterrupt
@@ -120,8 +128,8 @@ def _adapt_request(request: Request) -> Request:
 
 
 def limit_states(first: Result) -> int | None:
-    """A dict with n keys may have n! orders, so the second search could otherwise take any time."""
-    if first.request.audit == "all":
+    """A dict with n keys may have n! orders, so the second search could take any time without a limit."""
+    if first.request.audit == "all" or first.request.time is not None or first.request.states is not None:
         return None
     is_reduced = first.nodes is not None or bool(first.symmetry and first.symmetry.classes)
     # A reduced or symbolic search may have covered more states than another can visit.
@@ -159,4 +167,8 @@ def _agree(first: Result, second: Result) -> bool:
     """Of two violations, only the second is known to be a run of Python."""
     has_same_goals = first.unreached_by_search == second.unreached_by_search
     has_same_coverage = has_same_goals and first.never_enabled == second.never_enabled
-    return first.finding is None and second.finding is None and has_same_coverage
+    # The second search may reach states in which its own audits or lints find something.
+    has_new_doubts = not {one.name for one in second.account.doubts} <= {
+        one.name for one in first.account.doubts
+    }
+    return first.finding is None and second.finding is None and has_same_coverage and not has_new_doubts

@@ -290,6 +290,7 @@ class Retraced:
                 picks = self._find_picks(tree, state, saved)
                 after, occurrence = self._system.apply_step(tree, state, picks)
             except HiddenState:  # the step now makes fewer choices, or has fewer options
+                self._system.require_chosen_orders(tree, state)
                 if instance.label() == saved.label:
                     obstacle = f"{saved.label} can no longer choose {', '.join(saved.chosen)}"
                 continue

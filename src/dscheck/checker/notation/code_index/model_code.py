@@ -253,9 +253,12 @@ class ModelCode:
         imported = (self.references.imported.get(one, ()) for one in self.list_functions(self.reached))
         return {find_module(reference.value) for reference in references}.union(*imported)
 
+    def list_unexamined_modules(self) -> set[str]:
+        """Return those of them that are from installed packages, and not in the index."""
+        return set(filter(self.is_library, filter(self.libraries.is_third_party, self.list_modules())))
+
     def list_assumptions(self) -> Iterator[str]:
-        libraries = filter(self.is_library, filter(self.libraries.is_third_party, self.list_modules()))
-        packages = sorted(set(map(find_package, libraries)))
+        packages = sorted(set(map(find_package, self.list_unexamined_modules())))
         if unexamined := [*self.gaps, *(f"the package {name}" for name in packages)]:
             yield f"no hidden state in {join_first(unexamined)} (not examined)"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections import deque
+from collections.abc import Sequence
 from functools import cached_property
 from types import FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
 from typing import Any, Final
@@ -75,7 +76,7 @@ class ProxyUses:
             return None  # the evaluated code can name any variable
         return self._flows.find_names(self._exposing) if self._exposing else frozenset()
 
-    def find_exposure(self, name: str) -> tuple[FunctionType, list[ast.stmt] | None] | None:
+    def find_exposure(self, name: str) -> tuple[FunctionType, Sequence[ast.AST] | None] | None:
         """Return an entry of `_exposing` because of which a variable is among the `exposed_names`."""
         for function, guarded in self._exposing.items():
             if self._evaluates_code(function) or self._can_reach(name, function, guarded):
@@ -87,7 +88,7 @@ class ProxyUses:
         functions = filter(self._may_call_unknown, self._functions)
         return next((function for function in functions if self._can_reach(name, function, None)), None)
 
-    def _can_reach(self, name: str, function: FunctionType, statements: list[ast.stmt] | None) -> bool:
+    def _can_reach(self, name: str, function: FunctionType, statements: Sequence[ast.AST] | None) -> bool:
         names = self._flows.find_names({function: statements})
         return names is None or name in names
 
@@ -96,9 +97,9 @@ class ProxyUses:
         return has_gap and bool({"eval", "exec"} & used_names(function.__code__))
 
     @cached_property
-    def _exposing(self) -> dict[FunctionType, list[ast.stmt] | None]:
+    def _exposing(self) -> dict[FunctionType, Sequence[ast.AST] | None]:
         """The functions that might notice a proxy, each with the statements that might; None for all."""
-        targets: dict[FunctionType, list[ast.stmt] | None] = {}
+        targets: dict[FunctionType, Sequence[ast.AST] | None] = {}
         for function in self._functions:
             if self._may_notice_anywhere(function):
                 targets[function] = None
@@ -106,6 +107,9 @@ class ProxyUses:
                 guarded = self._list_guarded_statements(function)
                 if guarded != []:
                     targets[function] = guarded
+            if self._uses_installed_package(function):  # it may test `type(x)`, as a serializer does
+                unknown, known = self._list_unknown_nodes(function), targets.get(function, [])
+                targets[function] = None if unknown is None or known is None else [*known, *unknown]
         return targets
 
     def _may_notice_anywhere(self, function: FunctionType) -> bool:
@@ -235,6 +239,19 @@ class ProxyUses:
         values = self._code.list_named(function)
         values += [value for name in names for value in self._code.list_by_name(name)]
         return any(self._is_from_other_package(value, packages) for value in values)
+
+    def _uses_installed_package(self, function: FunctionType) -> bool:
+        if not self._installed:
+            return False
+        modules = {*self._code.references.imported.get(function, ())}
+        modules.update(map(find_module, self._code.list_named(function)))
+        for name in used_names(function.__code__):
+            modules.update(map(find_module, self._code.list_by_name(name)))
+        return not self._installed.isdisjoint(modules)
+
+    @cached_property
+    def _installed(self) -> set[str]:
+        return self._code.list_unexamined_modules()
 
     def _is_from_other_package(self, value: Any, packages: frozenset[str]) -> bool:
         if type(value) in (MethodDescriptorType, WrapperDescriptorType):  # such as `list.sort`

@@ -6,9 +6,8 @@ random number. That is *hidden state*.
     reachable.py         before the search, finds the mutable objects and caches that the methods can reach
     snapshots.py         copies and restores such an object
     cached_results.py    finds those that a cache gets during the search
-    randomness.py        detects the use of random numbers and clocks
-    logged_values.py     allows a clock whose time is only logged
-    surroundings.py      during the search, watches for both
+    surroundings.py      during the search, watches these, random numbers and clocks
+    changed_objects.py   finds the lines that read a changed object
     allowance.py         limits the work of all the audits after a search
     hidden_state.py      afterwards, repeats a sample of the footprints
     sampled_runs.py      keeps runs of the search for the following audits
@@ -21,7 +20,9 @@ random number. That is *hidden state*.
     listings.py          finds the runs that iterate over a dict
     variations.py        compares the outcomes of one such run
     set_order.py         repeats some runs with sets in other orders
-    set_dependences.py   reports the dependences that it finds
+    setup_orders.py      does so for `setup`
+    set_dependences.py   reports what these find
+    chosen_orders.py     makes the order a choice in a step that depends on it
     set_uses.py          leaves out the methods that cannot depend on it
     operands.py          finds the loops that get no set, and the uses of `is` that get no record
     reductions.py        finds the loops whose order is discarded

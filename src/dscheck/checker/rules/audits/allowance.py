@@ -1,4 +1,4 @@
-"""The work that the audits, the warnings and the repeated searches of one request may take together.
+"""The work that the audits and the repeated searches of one request may take together.
 
 *Work* is an estimate of CPU seconds that depends only on counts, so an audit ends at the same run on every
 machine. The allowance is a fifth of the search's work, and at least `MIN_WORK`. Each audit takes a part of
@@ -11,8 +11,8 @@ what the earlier ones have left, and charges its runs to that:
 >>> part.left, allowance.left
 (0.75, 1.75)
 
-An audit gets more only if the model really observes an order. The runs of a counterexample are always
-audited in full.
+It limits only samples: an audit gets more once the source or a run shows a use that can matter. The runs of
+a counterexample are always audited in full.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ A state does not record that order, unless its precision says so (notation/preci
 
 `DictOrderAudit._run_stages` has the sequence of the stages. Each gets the dicts that are still *open*, and
 returns an `Answer`. If the model depends on an order, the search starts again with that order in the state.
-The dicts that no stage decides are an assumption of the verdict.
+A dict that no stage decides is a doubt if a line or a run shows a use of its order, and otherwise a row.
 """
 
 from __future__ import annotations
@@ -28,10 +28,12 @@ from dscheck.checker.rules.audits.repeated_orders import (
     list_step_properties,
 )
 from dscheck.checker.rules.audits.repetition import SMALL_SEARCH, Effort, Subject
-from dscheck.checker.rules.audits.shared_containers import SAMPLED_SHARING, varies_identity
+from dscheck.checker.rules.audits.shared_containers import may_compare_containers, varies_identity
 from dscheck.checker.rules.instances import PREDICATES, STEPS
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.formatting import join_with_and
 from dscheck.common.limits import enforce_limits
+from dscheck.common.option_names import format_option
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -41,6 +43,8 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.slot import State
     from dscheck.common.limits import Budget
 
+AUDIT_STOPPED: Final = "audit-stopped"
+"""The name of the doubt that a limit or Ctrl-C has ended an audit."""
 _FOR_SMALL_SEARCH: Final = Effort(20_000, 6_000)
 _FOR_LARGE_SEARCH: Final = Effort(1_000, 1_000)
 """The sizes of the sample. Without evidence of a use of an order, the allowance may end it sooner."""
@@ -122,15 +126,30 @@ class DictOrderAudit:
         """The lines at which a probe has listed a dict whose order may matter."""
         return self._repeated.listing_lines if self._repeated else set()
 
-    def describe_assumption(self) -> Iterator[str]:
-        """Yield what the verdict assumes, if some dicts are open."""
+    @property
+    def is_open(self) -> bool:
+        return bool(self._open or self._open_on_path or self._is_cut_short)
+
+    @property
+    def may_compare_shared(self) -> bool:
+        """Whether a run has got a container that may be shared, and the source may apply `is` to one."""
+        return IDENTITY in self._open and self._has_met_alternatives and may_compare_containers(self._system)
+
+    def list_omissions(self) -> Iterator[Omission]:
         if self._is_cut_short and not self._has_met_alternatives:
-            yield "no method depends on the order of keys, or on `is` between containers (not tested)"
+            what = "other orders of keys, and `is` between containers"
+            remedy = f"raise {format_option('time')}"
+            yield Omission(what, 1, "not tested", remedy, may_hide_violation=True, name=AUDIT_STOPPED)
             return
-        if labels := sorted(self.open_labels):
-            yield f"the order of the keys in {join_with_and(labels)} does not matter (tested on a sample)"
+        reason, more = "tested on a sample", format_option("audit", "all")
+        is_used = self.has_evidence or bool(self._open_on_path)
+        for label in sorted(self.open_labels):
+            what, name = f"other orders of the keys in {label}", name_doubt("key-order", label)
+            remedy = f"iterate over sorted(...) of the dict, or use {more}"
+            yield Omission(what, 1, reason, remedy, may_hide_violation=is_used, name=name)
         if IDENTITY in self._open:
-            yield SAMPLED_SHARING
+            what, remedy = "`is` between shared containers", f"compare them with ==, or use {more}"
+            yield Omission(what, 1, reason, remedy, self.may_compare_shared, name="shared-containers")
 
     def run(
         self,
@@ -230,10 +249,14 @@ class DictOrderAudit:
         """Try many more runs and orders. A second search is usually much faster, so this comes last."""
         mode, budget = self._question.mode, self._question.budget
         has_skipped = self._repeated is not None and self._repeated.has_skipped_orders
-        if budget.is_expired or not (mode == "strict" or (has_skipped and not self._can_search_again)):
+        is_last = not self._can_search_again and mode != "none"
+        is_needed = is_last and (
+            has_skipped or self.may_compare_shared or (self.has_evidence and self.open_labels)
+        )
+        if budget.is_expired or not (mode == "strict" or is_needed):
             return Open(labels)
         with phases.auditing("the order of keys"), enforce_limits(budget.seconds_left, budget.memory):
-            return self._vary_search(mode, Part(), is_long=True)
+            return self._vary_search("strict" if mode == "sample" else mode, Part(), is_long=True)
 
     def _vary_search(self, mode: str, work: Part, *, is_long: bool) -> Answer:
         states, budget, _, scope, _ = self._question
@@ -285,11 +308,8 @@ class DictOrderAudit:
         """As `check_path`, but dicts with too many orders are left open for `finish`."""
         self._open_on_path |= self._vary_runs(self._list_along(path))
 
-    def finds_dependence(self, path: Sequence[EngineStep], budget: Budget) -> bool | None:
-        """Audit a counterexample, or else a few runs, again, without a change of what the verdict assumes.
-
-        Return None if that leaves some dicts open.
-        """
+    def may_depend(self, path: Sequence[EngineStep], budget: Budget) -> bool:
+        """Audit a counterexample, or else a few runs, again, without a change of what the verdict assumes."""
         trial = DictOrderAudit(self._system, self._sampled)
         try:
             if path:
@@ -298,7 +318,7 @@ class DictOrderAudit:
                 trial.run((), SMALL_SEARCH, budget, mode="none")
         except NeedsPrecision:
             return True
-        return None if trial.open_labels else False
+        return bool(trial.open_labels)
 
     def is_independent(self, path: Sequence[EngineStep]) -> bool:
         """Return whether it is certain that no method depends on an order in any state of a path."""

@@ -82,7 +82,8 @@ def audit(
         footprints, is_whole = _select_footprints(system, direct, sample, budget, seed)
         _audit_changes(system, surroundings, footprints, budget)
         if sample is not None and not is_whole:
-            footprints, is_whole = _select_footprints(system, direct, _WIDE_SAMPLE, budget, seed)
+            size = None if surroundings.has_read_caches else _WIDE_SAMPLE
+            footprints, is_whole = _select_footprints(system, direct, size, budget, seed)
             with surroundings.preserve():
                 _repeat(system, surroundings, footprints, (None, {}), budget)
         surroundings.are_changes_sampled = not is_whole or surroundings.evicts_cached_results

@@ -21,6 +21,7 @@ from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
+from dscheck.checker.rules.audits.repetition import limit_runs
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.slot import State, trim_state
@@ -31,7 +32,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
 
 
-_MAX_COMPARED_RUNS: Final = 20_000
 IDENTITY_ADVICE: Final = "compare values with ==, and positions by their index or key, as with enumerate(...)"
 
 
@@ -62,7 +62,7 @@ class IdentitySearch:
         self._constants = {id(part): part for visit in queue for part in _list_parts(visit.objects.values())}
         seen, runs = set(map(self._identify, queue)), 0
         while queue:
-            if runs > _MAX_COMPARED_RUNS or budget.is_expired:
+            if runs > limit_runs(budget) or budget.is_expired:
                 return False
             visit = queue.popleft()
             runs += len(system.instances)

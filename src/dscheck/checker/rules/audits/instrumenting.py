@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from copy import copy
 from functools import cached_property, lru_cache, partial, partialmethod
@@ -53,15 +53,35 @@ _WRAPPERS: Final[dict[type, tuple[str, ...]]] = {
 class Instrumentation:
     """The functions that have been given other code."""
 
-    def __init__(self, layout: Layout, work: Part) -> None:
+    def __init__(self, layout: Layout, work: Part | None = None) -> None:
         """`work` is for the code of dscheck's services, which may be far longer than the model's."""
-        self._layout, self._work = layout, work
+        self._layout, self._work = layout, work or Part()
         self.is_complete = True
         """False if `work` has not sufficed for a function."""
-        self.originals: dict[FunctionType, CodeType] = {}
+        self._codes: dict[FunctionType, CodeType] = {}
+        self._replaced: dict[FunctionType, CodeType] = {}
+        """The code that each function had when `applied` began."""
         self.plain_classes: set[type] = set()
         """The classes whose instances need no further look."""
         self._seen: set[FunctionType | type] = set()
+
+    @contextmanager
+    def applied(self) -> Iterator[Instrumentation]:
+        """Give the functions their instrumented code for a block, in which `add` may find more."""
+        token = _current.set(self)
+        try:
+            for function, code in self._codes.items():
+                self._replace(function, code)
+            yield self
+        finally:
+            for function, code in self._replaced.items():
+                function.__code__ = code
+            self._replaced.clear()
+            _current.reset(token)
+
+    def _replace(self, function: FunctionType, code: CodeType) -> None:
+        self._replaced[function] = function.__code__
+        function.__code__ = code
 
     def add(self, value: Any) -> None:
         cls = type(value)
@@ -98,16 +118,16 @@ class Instrumentation:
                         self.add(member)
 
     def _add_function(self, function: FunctionType) -> None:
-        if function in self._seen:
+        # A function that instrumented code has defined is instrumented already.
+        if function in self._seen or is_instrumented(function.__code__):
             return
         self._seen.add(function)
         self.add(vars(function).get("__wrapped__"))
         for process in vars(function).get("processes", ()):  # it is a step of these
             self.add(process.find_body())
         code = function.__code__
-        # A function that instrumented code has defined is instrumented already.
         is_own = not is_standard(function.__globals__.get("__name__")) or is_generated(code)
-        if not is_own or is_instrumented(code) or (definition := find_syntax(code)) is None:
+        if not is_own or (definition := find_syntax(code)) is None:
             return
         if is_service_file(code.co_filename):
             if self._work.is_used_up:
@@ -116,24 +136,16 @@ class Instrumentation:
             self._work.charge(_FUNCTION_WORK)
         names = find_names(Operands(function, definition, self._layout))
         if (instrumented := _instrument(code, code.co_filename, names)) is not None:
-            self.originals[function] = code
             original_codes[id(instrumented)] = instrumented, code  # a state may hold the function
-            function.__code__ = instrumented
+            self._codes[function] = instrumented
+            self._replace(function, instrumented)
 
 
 _current: ContextVar[Instrumentation | None] = ContextVar("the instrumented functions", default=None)
 
 
-@contextmanager
-def instrumenting(layout: Layout, work: Part | None = None) -> Iterator[Instrumentation]:
-    """Give all functions their own code again at the end of the block."""
-    token = _current.set(instrumentation := Instrumentation(layout, work or Part()))
-    try:
-        yield instrumentation
-    finally:
-        for function, code in instrumentation.originals.items():
-            function.__code__ = code
-        _current.reset(token)
+def instrumenting(layout: Layout, work: Part | None = None) -> AbstractContextManager[Instrumentation]:
+    return Instrumentation(layout, work).applied()
 
 
 def _see(value: Any) -> Any:

@@ -13,6 +13,7 @@ import ast
 import builtins
 from collections import ChainMap, defaultdict
 from collections.abc import Callable
+from enum import EnumType
 from functools import cached_property, lru_cache
 from itertools import pairwise
 from types import CodeType, FunctionType, UnionType
@@ -35,7 +36,7 @@ _METHODS: Final = {"keys": 1, "values": 1, "items": 2, "all": 2}
 
 @lru_cache(maxsize=1024)
 def find_syntax(code: CodeType) -> Function | None:
-    source = read_source(code.co_filename)  # the warnings of mistakes parse the file anyway
+    source = read_source(code.co_filename)  # the lints parse the file anyway
     if definition := source and source.find_function(code):
         return definition
     found = source and find_definition(code)
@@ -140,7 +141,8 @@ class Operands:
         return name in self._function.__globals__ or name in self._function.__code__.co_freevars
 
     def _is_unique(self, node: ast.expr) -> bool:
-        return isinstance(node, ast.Constant) or self._is_owner(node)
+        is_enum = isinstance(node, ast.Attribute) and isinstance(self.resolve(node.value), EnumType)
+        return isinstance(node, ast.Constant) or self._is_owner(node) or is_enum
 
     def _is_owner(self, node: ast.expr) -> bool:
         """Return whether it is a parameter that stands for the model or a node."""

@@ -28,7 +28,8 @@ from inspect import unwrap
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-from dscheck.checker.notation.bytecode import list_bound_names, may_use_is
+from dscheck.checker.notation import randomness
+from dscheck.checker.notation.bytecode import list_bound_names, may_read_global, may_use_is
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_index.contents import is_code
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
@@ -39,9 +40,10 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import is_value
 from dscheck.checker.notation.variables import variables_of
-from dscheck.checker.rules.audits import randomness, snapshots
+from dscheck.checker.rules.audits import snapshots
 from dscheck.checker.rules.audits.operands import Operands, find_syntax
 from dscheck.checker.rules.audits.snapshots import Mutable
+from dscheck.common.user_frames import is_service_file
 
 _SETTINGS = ("network", "breaks", "_is_anonymous")
 """The class attributes that configure the notation, and so are not data of the user."""
@@ -60,7 +62,7 @@ class Reachable:
         self.mutables: list[Mutable] = []
         self.caches: list[tuple[Any, FunctionType]] = []
         """Each `cached_property` or `lru_cache` with its function."""
-        self.may_be_nondeterministic = bool(code.gaps)
+        self.may_be_nondeterministic = randomness.names_source(code, code.reached)
         functions, modules = code.list_functions(code.reached), code.list_modules()
         self._names = {name for function in functions for name in used_names(function.__code__)}
         self._layout = model.layout
@@ -79,6 +81,8 @@ class Reachable:
         """Also true if a library may treat a container differently if it occurs twice."""
         classes = {type(owner) for owner in (model, *model.layout.nodes)}
         self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
+        self._cached_names: dict[int, str] = {}
+        """By the id of each part of a cached result: the last attribute on its path, or else the function."""
         self._watched_globals: set[tuple[int, str]] = set()
         owned = code.walk(code.roots, self._list_owned)
         for visit in owned.values():
@@ -104,6 +108,16 @@ class Reachable:
             comparing = [function for function in comparing if function in called]
         return self._may_compare_indirectly or any(map(self._compares_records, comparing))
 
+    def has_open_is(self) -> bool:
+        """As `may_compare_records`, if a line of the user's shows it."""
+        own = (one for one in self._comparing if not is_service_file(one.__code__.co_filename))
+        return any(map(self._compares_records, own)) or self.may_call_id()
+
+    def may_call_id(self, method: object = None) -> bool:
+        called = self._code.list_called(method) if method in self._code.functions else self._code.functions
+        codes = (one.__code__ for one in called if "id" in used_names(one.__code__))
+        return any(may_read_global(code, "id") and not is_service_file(code.co_filename) for code in codes)
+
     def _compares_records(self, function: FunctionType) -> bool:
         if function.__code__.co_qualname.startswith(_DATACLASS_METHODS):
             return False
@@ -125,7 +139,22 @@ class Reachable:
         if not is_new(root) or (not callable(root) and is_value(root)):
             return []
         visits = self._code.walk([Reference(Kind.HELD, root)], follow)
+        for visit in visits.values():
+            self._cached_names[id(visit.value)] = visit.name or name.rpartition(" ")[2].rpartition(".")[2]
         return [mutable for visit in visits.values() for mutable in self.watch_object(name, visit.value)]
+
+    def list_names(self, mutable: Mutable, first: Any, last: Any) -> set[str]:
+        """Return the variables and attributes through which code may read what has changed in an object."""
+        if mutable.subject is None:
+            return {mutable.name}
+        if mutable.has_attributes:
+            return {key for key in first | last if not snapshots.is_same([first.get(key)], [last.get(key)])}
+        code, address = self._code, id(mutable.subject)
+        names = {one.name for one in code.iter_references(code.reached) if one.value is mutable.subject}
+        names.add(
+            code.reached[address].name if address in code.reached else self._cached_names.get(address, "")
+        )
+        return names - {""}
 
     def watch_object(self, name: str, value: Any) -> list[Mutable]:
         """As `watch_deeply`, without its parts."""
@@ -142,10 +171,8 @@ class Reachable:
 
     def _watch(self, name: str, value: Any, *, is_owned: bool) -> None:
         cls, is_users = type(value), self._code.references.is_users(value)
-        if randomness.is_source(value) or randomness.may_use_source(value, self._names):
-            self.may_be_nondeterministic = True
-            if not is_users:
-                return
+        if not is_users and (randomness.is_source(value) or randomness.may_use_source(value, self._names)):
+            return
         if cls is FunctionType:
             self.mutables += _watch_closure(value)
             if is_users:
@@ -164,18 +191,12 @@ class Reachable:
             self.mutables += self._watch_data(name, value, is_owned)
 
     def _watch_function(self, function: FunctionType) -> None:
-        """Watch the globals that it may assign, and note whether it may use a module's clock."""
-        code, references = function.__code__, self._code.references
+        """Watch the globals that it may assign."""
+        code = function.__code__
         self._watch_globals(function.__globals__, list_bound_names(code, "global"))
-        modules = set(references.imported.get(function, ()))
         for value in self._code.list_named(function):
-            if issubclass(type(value), ModuleType):
-                modules.add(find_module(value))
-                if references.is_users(value):
-                    self._watch_globals(vars(value), list_bound_names(code, "attribute"))
-        self.may_be_nondeterministic |= any(
-            randomness.names_source_in_module(module, self._names) for module in modules
-        )
+            if issubclass(type(value), ModuleType) and self._code.references.is_users(value):
+                self._watch_globals(vars(value), list_bound_names(code, "attribute"))
 
     def _watch_globals(self, namespace: dict[str, Any], names: Iterable[str]) -> None:
         new = [name for name in sorted(names) if (id(namespace), name) not in self._watched_globals]
@@ -198,9 +219,9 @@ class Reachable:
     def _watch_data(self, name: str, value: Any, is_owned: bool) -> Iterator[Mutable]:
         cls: Any = type(value)
         if issubclass(cls, list | deque | set | dict):
-            yield snapshots.watch_container(name, value, is_owned)
+            yield snapshots.watch_container(name, value, is_owned)._replace(subject=value)
         elif mutable := snapshots.watch_opaque(name, value, is_owned):
-            yield mutable
+            yield mutable._replace(subject=value)
             return
         is_data = self._code.references.is_data(value) or (is_owned and not is_standard(find_module(cls)))
         # An object with neither a `__dict__` nor `__slots__` has no attributes of its own.

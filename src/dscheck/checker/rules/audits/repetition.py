@@ -32,6 +32,13 @@ _Projections = tuple[Callable[[State], Hashable], set[Hashable]]
 
 SMALL_SEARCH: Final = 3_000
 """A search with at most this many states gets longer audits."""
+MAX_RUNS: Final = 100_000
+"""For the complete test of one method, unless the user has set a time limit. They take 10 to 20 s."""
+
+
+def limit_runs(budget: Budget) -> float:
+    """Return how many runs a test may take that the verdict needs."""
+    return MAX_RUNS if budget.seconds_left is None else inf
 
 
 class Effort(NamedTuple):
@@ -66,6 +73,8 @@ class Branch(NamedTuple):
 class Evaluation(NamedTuple):
     outcome: object
     branches: tuple[Branch, ...] = ()
+    reads: Sequence[tuple[int, int]] = ()
+    """The observations of all branches in one state, in order, each with its result."""
 
 
 def interleave[T](groups: Iterable[Iterable[T]]) -> Iterator[T]:
@@ -149,7 +158,10 @@ class Repeater:
         self.runs_left -= len(footprints)
         self._work.charge(sum(estimate_run(system.instances[tree], one) for one in footprints))
         outcomes = frozenset(_to_outcome(system, tree, state, footprint) for footprint in footprints)
-        return Evaluation(outcomes - {None}, tuple(_to_branch(system, tree, one) for one in footprints))
+        reads = [read for footprint in footprints for read in footprint.path if read[0] >= 0]
+        return Evaluation(
+            outcomes - {None}, tuple(_to_branch(system, tree, one) for one in footprints), reads
+        )
 
     def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
         with self.system.reading_step(before, after) as run:

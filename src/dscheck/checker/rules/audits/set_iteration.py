@@ -15,9 +15,9 @@ from __future__ import annotations
 
 import itertools
 from collections import deque
-from collections.abc import Callable, Collection, Hashable, Iterator, Mapping
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
-from functools import partial
+from functools import cache, partial
 from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
 from typing import Any, Final, NamedTuple
 
@@ -35,6 +35,8 @@ from dscheck.checker.rules.audits.set_consumers import (
 from dscheck.checker.rules.python_functions import Behavior, find_behavior, list_behaviors
 from dscheck.common.errors import ModelError
 
+MAX_PERMUTED: Final = 7
+"""A larger set gets only its rotations."""
 _ITERATING_METHOD: Final = Behavior(iterates=range(1, 2))
 _ITERATE_OVER_ITEMS: Final = (itertools.chain.from_iterable, itertools.starmap)
 _METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
@@ -65,7 +67,7 @@ class SetOrders:
         self.has_fixed_order = False
         """Whether a set has reached code in which its order cannot be selected."""
         self.counts: dict[int, int] = {}
-        """The number of orders of each set that has several."""
+        """The number of members of each set that has several."""
         self.sites: dict[Site, None] = {}
         """Those that have iterated over a set in one of the picked orders."""
         self._numbers: dict[Hashable, tuple[int, object]] = {}
@@ -73,36 +75,54 @@ class SetOrders:
         self._run: object = None
         self._listed: dict[Hashable, list[Any]] = {}
 
-    def arrange(self, members: Any, site: Site) -> list[Any]:
-        """Return a set's members, in a rotation of the canonical order or of its reverse.
-
-        These put each member first and last, and are all the orders of three members.
-        """
+    def arrange(self, members: Any, site: Site, *, only_first: bool = False) -> Iterable[Any]:
+        """Return a set's members in the picked order. `only_first` says that only the first can matter."""
         self.has_met_set = True
-        listed = self._list(members)
+        listed = self.list_canonically(members)
         if (size := len(listed)) < 2 or relies_on_canonical_order(site.file):
             return listed
         # `before(...)` has a run of its own, whose sets must keep their numbers.
         if not self._merges_equal and self._run is not current_run():
             self._run, self._numbers = current_run(), {}
-        identity = _identify(members)
+        identity = identify_set(members)
         key = frozenset(listed) if self._merges_equal else id(identity)
         number, _ = self._numbers.setdefault(key, (len(self._numbers), identity))
-        self.counts[number] = max(self.counts.get(number, 0), 2 * size if size > 2 else 2)
+        self.counts[number] = max(self.counts.get(number, 0), size)
         if (pick := self._picks.get(number, self._default)) is None or self._only not in (None, site):
             return listed
         self.sites[site] = None
-        shift, is_reversed = divmod(pick % (2 * size), 2)
-        rotated = listed[shift:] + listed[:shift]
-        return rotated[::-1] if is_reversed else rotated
+        return [listed[position] for position in _find_order(size, pick)]
 
-    def _list(self, members: Any) -> list[Any]:
+    def list_canonically(self, members: Any) -> list[Any]:
         """Listing is slow, and a property cannot change a variable, so once in a run is enough."""
         if not self.is_read_only or type(members) is not TrackedSet or members.builtin:
             return _list_canonically(members)
         if (key := (members._run, members._collection)) not in self._listed:
             self._listed[key] = _list_canonically(members)
         return list(self._listed[key])
+
+
+def count_rotations(size: int) -> int:
+    """Return the number of the first picks: the rotations of the canonical order, and their reverses.
+
+    These put each member first and last, and are all the orders of three members.
+    """
+    return 2 * size if size > 2 else 2
+
+
+def _find_order(size: int, pick: int) -> Sequence[int]:
+    if pick >= (count := count_rotations(size)) and 3 < size <= MAX_PERMUTED:
+        others = _list_other_orders(size)
+        return others[(pick - count) % len(others)]
+    shift, is_reversed = divmod(pick % (2 * size), 2)
+    rotated = (*range(shift, size), *range(shift))
+    return rotated[::-1] if is_reversed else rotated
+
+
+@cache
+def _list_other_orders(size: int) -> list[tuple[int, ...]]:
+    rotations = {_find_order(size, pick) for pick in range(count_rotations(size))}
+    return [order for order in itertools.permutations(range(size)) if order not in rotations]
 
 
 current_orders: ContextVar[SetOrders | None] = ContextVar("the orders of sets", default=None)
@@ -127,9 +147,9 @@ class Site(NamedTuple):
     file: str
     line: int
 
-    def iterate(self, iterable: Any) -> Any:
+    def iterate(self, iterable: Any, *, only_first: bool = False) -> Any:
         if _is_set(iterable) and (orders := current_orders.get()) is not None:
-            return orders.arrange(iterable, self)
+            return orders.arrange(iterable, self, only_first=only_first)
         return iterable
 
     def iterate_in_step(self, iterable: Any) -> Any:
@@ -212,7 +232,7 @@ class Site(NamedTuple):
                 is_iterated = place in ITERABLE_KEYWORDS and not is_dict
             if not (is_iterated and may_arrange):
                 return argument
-            arranged = self.iterate(argument)
+            arranged = self.iterate(argument, only_first=function in (min, max))  # the first of a tie wins
             return self.iterate_items(arranged) if function in _ITERATE_OVER_ITEMS else arranged
 
         arguments = itertools.starmap(prepare, enumerate(given, start))
@@ -225,8 +245,8 @@ class Site(NamedTuple):
     def _pop(self, members: Any) -> Any:
         if not (listed := self.iterate(members)) or listed is members:
             return members.pop()
-        members.remove(listed[0])
-        return listed[0]
+        members.remove(first := next(iter(listed)))
+        return first
 
 
 def _is_set(value: object) -> bool:
@@ -250,7 +270,7 @@ def _list_sets(value: object) -> Iterator[Any]:
             pending += part
 
 
-def _identify(members: Any) -> object:
+def identify_set(members: Any) -> object:
     if type(members) is not TrackedSet:
         return members
     return members.builtin.container if members.builtin else members._collection

@@ -9,14 +9,15 @@ method may depend on that and on the order of keys at once, so repeated_orders.p
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from itertools import chain
+from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.key_order import Identities
+from dscheck.checker.notation.precision import Precision
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.rules.compiled_model import CompiledModel
-
-SAMPLED_SHARING: Final = "no method applies `is` to a shared container (tested on a sample)"
 
 
 def find_identities(system: CompiledModel) -> Identities | None:
@@ -33,3 +34,16 @@ def find_identities(system: CompiledModel) -> Identities | None:
 
 def varies_identity(system: CompiledModel) -> bool:
     return find_identities(system) is not None
+
+
+def may_compare_containers(system: CompiledModel) -> bool:
+    """Return whether the source has an `is` with neither a node nor a constant on one side, or calls `id`."""
+    return system.surroundings is None or system.surroundings.has_open_is()
+
+
+def find_sharing_precision(layout: Layout) -> Precision:
+    """Return the precision whose states record all that `is` could show."""
+    needed = Precision(keeps_sharing=layout.sharing.is_used)
+    for candidate in chain.from_iterable(layout.singletons.find_candidates().values()):
+        needed = needed.join(candidate.precision)
+    return needed

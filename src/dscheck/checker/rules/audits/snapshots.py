@@ -48,6 +48,10 @@ class Mutable(NamedTuple):
     Examples are a new attribute of a frozen object, and a draw from a NumPy generator.
     """
     is_random: bool = False
+    subject: Any = None
+    """The object; None for a global or the variable of an enclosing function."""
+    has_attributes: bool = False
+    """Whether its snapshot is a dict of its attributes."""
 
 
 def is_same(first: Any, second: Any) -> bool:
@@ -116,7 +120,7 @@ def watch_attributes(name: str, value: Any, is_owned: bool, only_grows: bool) ->
             if key not in current or current[key] is not entry:
                 base.__setattr__(value, key, entry)
 
-    return Mutable(name, read, write, is_owned, only_grows)
+    return Mutable(name, read, write, is_owned, only_grows, subject=value, has_attributes=True)
 
 
 def watch_globals(namespace: dict[str, Any], names: Collection[str]) -> Iterator[Mutable]:

@@ -7,7 +7,8 @@ Reusing a footprint is wrong if the result depends on an object outside the stat
     LOG.append("voted")        changes a global, which may be a mere log: the change is recorded
 
 After the search, the audit in hidden_state.py repeats some runs with the earlier contents of the changed
-objects, to see whether these matter. The whole sequence, for `LOG` above, is:
+objects, to see whether these matter. If the source also reads such an object, a sample is not enough: a cache
+is tested in all runs, and any other object is a doubt (changed_objects.py). The sequence for `LOG` is:
 
     Surroundings(model)   finds the reachable objects, and takes the first snapshot: LOG is []
     watch(...)            finds that LOG is ["voted"], and records it as changed, with that version
@@ -19,7 +20,7 @@ objects, to see whether these matter. The whole sequence, for `LOG` above, is:
 from __future__ import annotations
 
 import sys
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sized
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -29,17 +30,22 @@ from time import sleep
 from types import CodeType
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation import randomness
 from dscheck.checker.notation.classes import describe_class
 from dscheck.checker.notation.precision import NeedsPrecision, call_precisely
-from dscheck.checker.rules.audits import randomness
+from dscheck.checker.notation.source import format_line
 from dscheck.checker.rules.audits.cached_results import CachedResults
 from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.checker.rules.audits.snapshots import Mutable, is_filled_in, is_same
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
 from dscheck.common.errors import HiddenState, ModelError
 from dscheck.common.formatting import join_first
+from dscheck.common.option_names import format_option
+from dscheck.common.profile_hooks import can_observe_calls
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.rules.audits.set_iteration import Site
     from dscheck.checker.rules.instances import Instance
 
 # Comparing all objects after every run would be too slow. So each comparison is paid from a credit, in units
@@ -89,10 +95,17 @@ class _Gate:
     @contextmanager
     def exclusive(self) -> Iterator[None]:
         """Run the block while no other thread runs a model; it polls, so that it can be interrupted."""
+        if self._owner == (thread := get_ident()):
+            yield
+            return
+        was_inside = thread in self.inside
+        self.inside.discard(thread)  # the present owner may be waiting for that
         while not self._lock.acquire(timeout=_POLL_SECONDS):
             pass
         try:
-            self._owner = get_ident()
+            self._owner = thread
+            if was_inside:
+                self.inside.add(thread)
             while (self.inside - {self._owner}) & sys._current_frames().keys():  # only live threads
                 sleep(_POLL_SECONDS)
             yield
@@ -102,6 +115,7 @@ class _Gate:
 
 
 _gate = _Gate()
+running_alone = _gate.exclusive
 
 
 class Surroundings:
@@ -115,6 +129,7 @@ class Surroundings:
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
         self.may_compare_records = reachable.may_compare_records
+        self.may_call_id, self.has_open_is = reachable.may_call_id, reachable.has_open_is
         self.may_notice_sharing = reachable.may_notice_sharing
         self.cached: dict[int, str] = {}
         """The memoised functions that might read a variable: a text for errors, by the id of their code.
@@ -129,7 +144,7 @@ class Surroundings:
             if reachable.may_read(function.__code__):
                 self.cached[id(function.__code__)] = f"{function.__qualname__} is cached"
                 _clear_cache(cache, model)
-        self._singletons = model.layout.singletons
+        self._layout, self._singletons = model.layout, model.layout.singletons
         self._cache_calls = {
             cache: _count_calls(cache)
             for cache, _ in reachable.caches
@@ -154,6 +169,10 @@ class Surroundings:
         self._credit = _FIRST_CREDIT
         self._steps_compared: Counter[str] = Counter()
         self._changed: set[int] = set()
+        self._overwritten: set[int] = set()
+        """Those of them that were not only filled in, as a cache is."""
+        self._changed_names: defaultdict[int, set[str]] = defaultdict(set)
+        self._reads: dict[frozenset[str], Site | None] = {}
         self.are_changes_audited = False
         self.are_changes_sampled = False
         """Whether their audit has left out some runs."""
@@ -248,17 +267,66 @@ class Surroundings:
                         f"that may be outdated; write @cached_property, or keep the results in an attribute"
                     )
 
-    def list_assumptions(self) -> list[str]:
-        assumptions = list(randomness.list_assumptions()) if self.may_be_nondeterministic else []
-        if self._changed and not self.are_changes_audited:
-            assumptions.append(f"the changes to {self.changed} affect no step or property (not tested)")
-        elif self._changed and self.are_changes_sampled:
-            assumptions.append(
-                f"the changes to {self.changed} affect no step or property (tested on a sample)"
+    def build_account(self) -> Account:
+        left_out, doubts = list(self._list_omissions()), []
+        for name, read in self._list_reads(are_caches=False):
+            reason = f"steps change {name}, which is not in the state, and {format_line(*read)} reads it"
+            remedy = "declare it with var(...), or only append to it"
+            doubts.append(Doubt(reason, remedy, name=name_doubt("changed-global", name)))
+        return Account(left_out=tuple(left_out), untested=tuple(doubts))
+
+    def _list_omissions(self) -> Iterator[Omission]:
+        if self.may_be_nondeterministic and not can_observe_calls():
+            what, reason = "the use of clocks and random numbers", "a debugger or profiler prevents the test"
+            yield Omission(
+                what, 1, reason, "run without it", may_hide_violation=True, name="unwatched-clocks"
             )
+        if self._changed and (self.are_changes_sampled or not self.are_changes_audited):
+            reason = "tested on a sample" if self.are_changes_audited else "not tested"
+            for name, _ in self._list_reads(are_caches=True):
+                yield Omission(
+                    f"the effect of the changes to {name}",
+                    1,
+                    reason,
+                    "write @functools.cache for a cache, and var(...) for anything else",
+                    may_hide_violation=True,
+                    name=name_doubt("changed-global", name),
+                )
+            if unread := self._list_unread():
+                what, remedy = (
+                    f"the effect of the changes to {join_first(unread)}",
+                    f"use {format_option('audit', 'all')}",
+                )
+                yield Omission(what, len(unread), reason, remedy, name="sampled-changes")
         if names := [results.name for results in self._cached_results if results.may_miss_changes]:
-            assumptions.append(f"no step changes the cached results of {join_first(names)} (tested in part)")
-        return assumptions
+            what = f"changes to the cached results of {join_first(names)}"
+            remedy = "return immutable values, such as tuples"
+            yield Omission(what, len(names), "tested in part", remedy, name="sampled-cached-results")
+
+    @property
+    def has_read_caches(self) -> bool:
+        """Whether the source reads an object that steps have only filled in. That needs a complete audit."""
+        return bool(self._list_reads(are_caches=True))
+
+    def _list_reads(self, *, are_caches: bool) -> list[tuple[str, Site]]:
+        """Return the name of each changed object that the source may read, and the first such line."""
+        reads: dict[str, Site] = {}
+        for index in sorted(self._changed):
+            if (index not in self._overwritten) == are_caches and (read := self._find_read(index)):
+                reads.setdefault(self._mutables[index].name, read)
+        return list(reads.items())
+
+    def _list_unread(self) -> list[str]:
+        unread = (index for index in sorted(self._changed) if self._find_read(index) is None)
+        return list(dict.fromkeys(self._mutables[index].name for index in unread))
+
+    def _find_read(self, index: int) -> Site | None:
+        from dscheck.checker.rules.audits.changed_objects import find_reads  # few models change an object
+
+        names = frozenset(self._changed_names[index])
+        if names not in self._reads:
+            self._reads[names] = min(find_reads(self._layout.code, names), default=None)
+        return self._reads[names]
 
     @property
     def evicts_cached_results(self) -> bool:
@@ -297,7 +365,12 @@ class Surroundings:
                 current = mutable.read()
             if is_same(current, last):
                 continue
+            if index not in self._changed or mutable.has_attributes:
+                self._changed_names[index] |= self._reachable.list_names(mutable, last, current)
             self._changed.add(index)
+            is_initialized = mutable.subject is None and all(value is None for value in last)
+            if not (is_initialized or is_filled_in(last, current)):
+                self._overwritten.add(index)
             # Two changes are errors at once: a draw from a random generator, and a change to an object of the
             # model or a node (`is_owned`), unless it only adds keys or replaces None, as a cache does.
             if mutable.is_random or (mutable.is_owned and not is_filled_in(last, current)):

@@ -317,6 +317,8 @@ def _is_eligible(instance: Instance, allows_all: bool) -> bool:
     The engine's own checks of symmetry may not run directly, nor may MONITORED properties, such as
     @linearizable.
     """
+    if instance.chooses_orders:
+        return False
     processes = getattr(instance.source, "processes", ())
     is_of_service = str(getattr(instance.source, "__module__", "")).startswith(SERVICES)
     if instance.takes_batch or is_of_service or any(process.makes_calls for process in processes):

@@ -172,13 +172,4 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
 
 
 def find_unaudited(system: System) -> Iterator[Doubt]:
-    """Yield what `--strict` does not accept of the audits of keys and sets."""
-    remedy = f"use an OrderedDict or a smaller model; or {format_option('audit', 'all')} allows more runs"
-    for audited in filter(None, (system, system.spec)):
-        for assumption in audited.dict_order_audit.describe_assumption():
-            yield Doubt(f"it is only assumed that {assumption}", remedy)
-    if methods := system.set_order_undecided:
-        yield Doubt(
-            f"it is only assumed that the order of sets does not matter to {join_with_and(methods)}",
-            f"iterate over sorted(...), or test every state with {format_option('audit', 'all')}",
-        )
+    yield from system.build_audit_account().doubts

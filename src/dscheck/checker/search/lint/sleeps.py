@@ -1,6 +1,6 @@
 """`time.sleep` in a process. It looks like a pause, but no other step can happen during it.
 
-The search records the lines at which a process has slept (rules/audits/randomness.py). An action is one step
+The search records the lines at which a process has slept (notation/randomness.py). An action is one step
 by definition, so a sleep there hides nothing.
 """
 

@@ -4,27 +4,29 @@ Of all states with one view, only the first, their representative, is expanded. 
 `synced` may merge two states that agree in every property and in the views of their successors, and differ
 only two steps later. So `ViewAudit.find_doubt` makes four tests:
 
-1. It compares a sample of the merged states with their representatives: the values of the properties, and the
-   views of the successors.
+1. It compares each merged state with its representative: the values of the properties, and the views of the
+   successors. If a limit ends that, the verdict has a doubt.
 2. It searches breadth-first from the merged states, without the view. The nearest new states are compared in
    the same way, and so are those of a random walk, which goes deeper.
 3. That search must find no violation and no goal that the search with the view has missed.
 4. If that search ends, the model is small, and its liveness is checked without the view too.
 
-The tests are limited, also by the allowance of all audits (rules/audits/allowance.py), so passing them
-proves nothing. The search without the view is called `unmerged`.
+The other tests are limited, also by the allowance of all audits (rules/audits/allowance.py). So the view
+remains an assumption. The search without the view is called `unmerged`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from functools import lru_cache
 from itertools import takewhile
 from random import Random
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
 from dscheck.checker.rules.audits.allowance import Part, estimate_run
+from dscheck.checker.rules.audits.dict_order import AUDIT_STOPPED
 from dscheck.checker.rules.instances import STEPS, UNFAIR
 from dscheck.checker.rules.slot import State, is_same_state
 from dscheck.checker.search.temporal.liveness import check_liveness
@@ -54,14 +56,27 @@ and to the number of trees. An unbounded counter adds ever more values, and new 
 The search ends when one of these totals reaches twice its size before the audit, plus the constant.
 """
 MAX_COMPARED_RUNS: Final = 5_000
-"""The runs of methods that Python spends on merged states, and again on the states that follow them."""
+"""The runs of methods that Python spends on the states that follow merged ones."""
+MAX_WORK: Final = 20.0
+"""For the merged states, unless the user has set a time limit; see rules/audits/allowance.py."""
 _MIN_COMPARED_STATES: Final = 100
 _THOROUGH_FACTOR: Final = 10
-"""`--audit all` multiplies the limits by this, and compares every merged state."""
+"""`--audit all` multiplies the limits by this, and lifts `MAX_WORK`."""
 _PART: Final = 0.75
 """Of the allowance. Each test may take half of what is left of that."""
+_CACHED_STATES: Final = 10_000
 _MAX_LISTED_VARIABLES: Final = 3
+WRONG_VIEW: Final = "wrong-view"
+_SAMPLED_VIEW: Final = "sampled-view"
 _REMEDY: Final = "add what distinguishes them to the view"
+
+
+class _Behavior(NamedTuple):
+    """What two states with the same view must agree in."""
+
+    results: Mapping[int, object]
+    outcomes: dict[Hashable, int]
+    violated: set[int]
 
 
 class ViewAudit:
@@ -74,13 +89,18 @@ class ViewAudit:
         self._needs_fairness = bool(system.trees(*NEED_FAIRNESS))
         self._has_formulas = bool(system.trees(TEMPORAL))
         self._work = system.allowance.take(_PART)
+        self._compared = 0
+        """The number of merged states that have passed test 1."""
+        self._observe_stored = lru_cache(_CACHED_STATES)(lambda number: self._observe(search.state(number)))
         self._reached_limit = ""
         """`time` or `memory`, if that limit has ended a search without the view."""
 
     def find_doubt(self, report: Report) -> Doubt | None:
         name, merged = self._quotient.name, self._quotient.merged
         if merged and self._quotient.is_always_none:
-            return Doubt(f"{name} returns None in every state", "return what identifies a state")
+            return Doubt(
+                f"{name} returns None in every state", "return what identifies a state", name=WRONG_VIEW
+            )
         if self._request.audit == "none" or not merged:
             return None
         if doubt := self._run_tests(report):
@@ -88,15 +108,19 @@ class ViewAudit:
         limit = "time" if self._budget.is_expired else self._reached_limit
         if limit:
             reason = f"{STOP_REASONS[limit]} before {name} was fully audited"
-            return Doubt(reason, f"raise {format_option(limit)}")
+            return Doubt(reason, f"raise {format_option(limit)}", name=AUDIT_STOPPED)
+        if self._compared < len(merged):
+            reason = (
+                f"only {self._compared:,} of the {len(merged):,} states that {name} has merged were compared"
+            )
+            return Doubt(reason, f"use {format_option('audit', 'all')}", name=_SAMPLED_VIEW)
         return None
 
     def _run_tests(self, report: Report) -> Doubt | None:
         name, merged = self._quotient.name, self._quotient.merged
         random = Random(self._request.seed)
         merged = random.sample(merged, len(merged))
-        sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
-        if doubt := self._compare_all(map(self._search.state, sample), self._work.take(0.5)):  # test 1
+        if doubt := self._compare_all(self._list_merged(merged), self._grant_work()):  # test 1
             return doubt
         # Test 2.
         # A refinement is checked from its initial states on, so the search cannot start anywhere else.
@@ -124,7 +148,22 @@ class ViewAudit:
         hidden = self._describe_hidden(report, unmerged_report)
         if not hidden and unmerged_report.stop == "exhausted" and self._system.trees(*LIVENESS):
             hidden = self._describe_hidden_liveness()
-        return Doubt(f"{name} merges states and so hides {hidden}", _REMEDY) if hidden else None
+        return (
+            Doubt(f"{name} merges states and so hides {hidden}", _REMEDY, name=WRONG_VIEW) if hidden else None
+        )
+
+    def _grant_work(self) -> Part:
+        request = self._request
+        if request.audit == "all" or request.strict:
+            return Part()
+        if request.allow_vacuous or _SAMPLED_VIEW in (*request.accept, *self._system.model.accepted_doubts):
+            return self._work.take(0.5)
+        return Part(MAX_WORK) if request.time is None else Part()
+
+    def _list_merged(self, numbers: list[int]) -> Iterator[State]:
+        for number in numbers:
+            yield self._search.state(number)
+            self._compared += 1
 
     def _count_comparable(self) -> int:
         """Return the number of states that may be compared. Each needs a run of every tree."""
@@ -225,18 +264,20 @@ class ViewAudit:
         first = self._search.state(number)
         if is_same_state(state, first):
             return None
-        results, expected = evaluate_properties(system, state), evaluate_properties(system, first)
-        if trees := [tree for tree, result in results.items() if result != expected[tree]]:
+        actual, expected = self._observe(state), self._observe_stored(number)
+        if trees := [tree for tree, result in actual.results.items() if result != expected.results[tree]]:
             return self._describe(first, state, f"{system.instances[trees[0]].label()} differs")
-        steps, first_steps = self._list_steps(state), self._list_steps(first)
-        outcomes, first_outcomes = self._summarize(state, steps), self._summarize(first, first_steps)
-        if unshared := outcomes.keys() ^ first_outcomes.keys():
-            tree_of = outcomes | first_outcomes
+        if unshared := actual.outcomes.keys() ^ expected.outcomes.keys():
+            tree_of = actual.outcomes | expected.outcomes
             step = system.instances[min(tree_of[outcome] for outcome in unshared)]
             return self._describe(first, state, f"the step {step.label()} differs")
-        if failed := set(self._iter_violated(state, steps)) ^ set(self._iter_violated(first, first_steps)):
+        if failed := actual.violated ^ expected.violated:
             return self._describe(first, state, f"{system.instances[min(failed)].label()} differs")
         return None
+
+    def _observe(self, state: State) -> _Behavior:
+        results, steps = evaluate_properties(self._system, state), self._list_steps(state)
+        return _Behavior(results, self._summarize(state, steps), set(self._iter_violated(state, steps)))
 
     def _iter_violated(self, state: State, steps: list[EngineStep]) -> Iterator[int]:
         """Yield the step properties and the refinement mapping that one of these steps violates."""
@@ -273,4 +314,4 @@ class ViewAudit:
         changes = list(diff_variables(self._system, first, second))[:_MAX_LISTED_VARIABLES]
         values = ", ".join(f"{change.variable} is {change.before} or {change.after}" for change in changes)
         reason = f"{self._quotient.name} merges states in which {difference}"
-        return Doubt(f"{reason} ({values})" if values else reason, _REMEDY)
+        return Doubt(f"{reason} ({values})" if values else reason, _REMEDY, name=WRONG_VIEW)

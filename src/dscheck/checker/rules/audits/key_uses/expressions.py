@@ -52,6 +52,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     are_all,
     are_classes,
     has_unknown,
+    may_be_record,
     only,
     unite,
 )
@@ -574,7 +575,9 @@ class Expressions(ABC):
         if isinstance(operator, ast.In | ast.NotIn):
             for container in right:
                 self._test_membership(left, container, left_node)
-        elif not isinstance(operator, ast.Is | ast.IsNot):
+        elif isinstance(operator, ast.Is | ast.IsNot):
+            heap.compares_records |= may_be_record(left) and may_be_record(right)
+        else:
             heap.compare(both)
             is_equality = isinstance(operator, ast.Eq | ast.NotEq)
             if not (is_equality or both <= NUMBERS or are_all(both, *SETS) or heap.is_totally_ordered(both)):

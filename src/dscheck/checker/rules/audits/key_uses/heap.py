@@ -37,6 +37,7 @@ from dscheck.checker.rules.audits.key_uses.summaries import (
     SET_ORDER,
     SETS,
     STR,
+    UNKNOWN_SETS,
     VIEWS,
     Code,
     Distinct,
@@ -74,6 +75,8 @@ class Heap:
         """With `orders_sets`, the order of any set counts too."""
         self.stored, self._orders_sets = stored, orders_sets
         self.observed: set[HolderName] = set()
+        self.compares_records = False
+        """Whether an `is` may have a tuple, a frozenset or a record on both sides."""
         self.growth = self._access_count = 0
         self.frame = Summary(Frame)
         """The locals of the running function or comprehension."""
@@ -381,7 +384,8 @@ class Heap:
             contents = self.keep(value)
             if any(isinstance(one.constant, ast.AST) for one in contents):  # a closure has more contents
                 raise UnboundedUseError
-            yield from ((order, label) for order in self.find_orders(contents))
+            ordered = frozenset(one for one in contents if one.cls not in SETS)  # no state has a set's order
+            yield from ((order, label) for order in self.find_orders(ordered))
 
     # -- loops
 
@@ -460,7 +464,7 @@ class Heap:
         """Note that unknown code runs here, and gets a value. Return its result; see escapes.py."""
         self.include(self.escaped, value)
         if self._orders_sets:  # it may have its own sets
-            self.observed.add(SET_ORDER)
+            self.observed.add(UNKNOWN_SETS)
         self.add_orders(self.unknown, set().union(*(loop.orders for loop in self.loops)))
         self.leave_loops(Exit.ORDERED)
         self.fail(BaseException)

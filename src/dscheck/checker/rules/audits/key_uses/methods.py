@@ -14,9 +14,11 @@ from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
-from dscheck.checker.rules.audits.key_uses.summaries import SET_ORDER, UnboundedUseError, Value
+from dscheck.checker.rules.audits.key_uses.summaries import SET_ORDER, UNKNOWN_SETS, UnboundedUseError, Value
+from dscheck.checker.rules.audits.operands import Operands, find_syntax
 from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, DERIVED, Instance
 from dscheck.common.errors import ModelError
+from dscheck.common.user_frames import is_service_file
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -91,19 +93,49 @@ def _summarize_arguments(method: Method, heap: Heap) -> list[Value]:
     return [model, nodes, messages if instances[0].delivery else heap.collect("batch", tuple, messages)]
 
 
-def find_free_of_set_order(system: CompiledModel, names: Collection[str]) -> set[str]:
-    """Return those of some methods that neither observe the order of a set, nor copy it to a dict."""
+class SetOrderUses(NamedTuple):
+    free: set[str]
+    """The methods that neither observe the order of a set, nor copy it to a dict."""
+    located: set[str]
+    """Those with a line that may do so. The others could not be interpreted, or call unknown code."""
+
+
+def find_set_order_uses(system: CompiledModel, names: Collection[str]) -> SetOrderUses:
     precision = system.model.layout.precision
     if precision.keeps_sharing or precision.globals or precision.changed_singletons:
-        return set()  # the summaries would miss that variables share objects, or that a constant changes
+        # The summaries would miss that variables share objects, or that a constant changes.
+        return SetOrderUses(set(), set())
     stored = Stored(system.encoding)
     free: set[str] = set()
     others: set[str] = set()
+    located: set[str] = set()
     for method in list_methods(system):
         if method.name in names:
             copies = interpret(method, heap := Heap(stored, orders_sets=True))
-            is_free = copies is not None and SET_ORDER not in heap.observed.union(
-                order for order, _ in copies
-            )
+            used = heap.observed.union(order for order, _ in copies or ())
+            is_free = copies is not None and used.isdisjoint((SET_ORDER, UNKNOWN_SETS))
             (free if is_free else others).add(method.name)
-    return free - others
+            if SET_ORDER in used:
+                located.add(method.name)
+    return SetOrderUses(free - others, located)
+
+
+def find_record_comparers(system: CompiledModel, names: Collection[str]) -> set[str]:
+    """Return those of some methods that may apply `is` to records, apart from services' code."""
+    stored, code = Stored(system.encoding), system.model.layout.code
+    found = set()
+    for method in list_methods(system):
+        if method.name in names and method.name not in found:
+            is_interpreted = interpret(method, heap := Heap(stored)) is not None
+            called = code.list_called(method.function) if method.function in code.functions else []
+            own = (function for function in called if not is_service_file(function.__code__.co_filename))
+            if heap.compares_records if is_interpreted else any(_has_open_is(system, one) for one in own):
+                found.add(method.name)
+    return found
+
+
+def _has_open_is(system: CompiledModel, function: FunctionType) -> bool:
+    definition = find_syntax(function.__code__)
+    return (
+        definition is not None and Operands(function, definition, system.model.layout).may_compare_records()
+    )

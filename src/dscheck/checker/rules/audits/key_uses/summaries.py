@@ -22,6 +22,7 @@ VIEWS: Final = (KeysView, ValuesView, ItemsView)
 
 SET_ORDER: Final = HolderName("the order of a set")
 """The label of all sets."""
+UNKNOWN_SETS: Final = HolderName("the order of the sets in unknown code")
 
 
 class UnknownUseError(Exception):
@@ -129,6 +130,11 @@ def has_unknown(value: Iterable[Summary]) -> bool:
 
 def is_record_class(cls: type) -> bool:
     return is_dataclass(cls) or hasattr(cls, "_fields")
+
+
+def may_be_record(value: Value) -> bool:
+    classes = (summary.cls for summary in value)
+    return any(issubclass(cls, (tuple, frozenset, Unknown)) or is_record_class(cls) for cls in classes)
 
 
 def are_classes(value: Value) -> bool:

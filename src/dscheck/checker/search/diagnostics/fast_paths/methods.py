@@ -130,7 +130,7 @@ class MethodDiagnosis:
             )
         elif self._layout.shuns_proxies(name) and (exposure := self._layout.proxy_uses.find_exposure(name)):
             function, guarded = exposure
-            if guarded:
+            if guarded and isinstance(guarded[0], ast.stmt):
                 yield lose(
                     (function.__code__.co_filename, guarded[0].lineno),
                     "the handler of this statement might hide that a library needs a built-in container",

@@ -18,9 +18,9 @@ from itertools import islice
 from types import CodeType, FrameType
 from typing import Final
 
-from dscheck.checker.rules.audits.operands import find_syntax
+from dscheck.common.syntax import find_definition
 
-_LOG_METHODS: Final = ("debug", "info", "warning", "error", "exception", "critical", "log")
+LOG_METHODS: Final = ("debug", "info", "warning", "error", "exception", "critical", "log")
 _CONVERSIONS: Final = ("round", "int", "float", "str", "format", "isoformat", "strftime", "total_seconds")
 _PASSING_ON: Final = (
     ast.BinOp | ast.JoinedStr | ast.FormattedValue | ast.Attribute | ast.Tuple | ast.Dict | ast.keyword
@@ -36,8 +36,9 @@ def is_only_logged(frame: FrameType) -> bool:
 @lru_cache(maxsize=256)
 def _find_receivers(code: CodeType, offset: int) -> list[ast.Call]:
     """Return the statements, each a call, that get the result of a call; none if it has any other use."""
-    if (definition := find_syntax(code)) is None:
+    if (found := find_definition(code)) is None:
         return []
+    definition, _ = found
     parents = {child: node for node in ast.walk(definition) for child in ast.iter_child_nodes(node)}
     _, line, _, column = next(islice(code.co_positions(), offset // 2, None))
     calls = (node for node in parents if isinstance(node, ast.Call))
@@ -66,9 +67,9 @@ def _find_receivers(code: CodeType, offset: int) -> list[ast.Call]:
 
 def _is_logging(call: ast.Call, frame: FrameType) -> bool:
     match call.func:
-        case ast.Attribute(ast.Call(function), name) if name in _LOG_METHODS:
+        case ast.Attribute(ast.Call(function), name) if name in LOG_METHODS:
             return _look_up(function, frame) is logging.getLogger
-        case ast.Attribute(owner, name) if name in _LOG_METHODS:
+        case ast.Attribute(owner, name) if name in LOG_METHODS:
             logger = _look_up(owner, frame)
             return logger is logging or isinstance(logger, logging.Logger | logging.LoggerAdapter)
     files = (keyword.value for keyword in call.keywords if keyword.arg in ("file", None))

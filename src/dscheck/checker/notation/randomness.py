@@ -5,19 +5,20 @@ report "holds" wrongly. So this raises `HiddenState`, which recommends `choose`.
 
 Detection has two stages, because the second slows a run down:
 
-1. Before the search, reachable.py finds out whether the model's code names a *source*, a clock or
+1. `names_source` finds out whether the model's code names a *source*, a clock or
    generator: as an object (`is_source`), or as an attribute of a module or class, such as `os.urandom`
    (`may_use_source`).
-2. If it does, every method run is in `forbid_nondeterminism`, whose profile hook sees all calls of
-   built-in functions.
+2. If it does, `setup` and every method run are in `forbid_nondeterminism`, whose profile hook sees all
+   calls of built-in functions.
 
-The hook also records where a process calls `time.sleep`, for a warning.
+The hook also records where a process calls `time.sleep`, which is a mistake.
 """
 
 from __future__ import annotations
 
 import gc
 import random
+import sys
 import time
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
@@ -26,15 +27,18 @@ from traceback import walk_stack
 from types import BuiltinFunctionType, FrameType, ModuleType
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.code_index.libraries import find_module
+from dscheck.checker.notation.code_names import used_names
 from dscheck.common.errors import HiddenState
 from dscheck.common.lazy import LazyModule
-from dscheck.common.profile_hooks import can_observe_calls, observe_calls
+from dscheck.common.profile_hooks import observe_calls
 from dscheck.common.user_frames import is_user_code
 
 if TYPE_CHECKING:
-    from dscheck.checker.rules.audits import logged_values
+    from dscheck.checker.notation import logged_values
+    from dscheck.checker.notation.code_index.model_code import ModelCode, Visits
 else:
-    logged_values = LazyModule("dscheck.checker.rules.audits.logged_values")
+    logged_values = LazyModule("dscheck.checker.notation.logged_values")
 
 _RANDOM_MODULES = ("random", "secrets", "uuid")
 _ENTROPY = frozenset(("urandom", "getrandom"))
@@ -52,6 +56,20 @@ _CLOCK_ADVICE = (
     "keep the time in a variable, var(0), that an action advances, or write choose(...) for a timeout; "
     "for a timestamp in debug output, use logging"
 )
+
+
+def names_source(code: ModelCode, visits: Visits) -> bool:
+    """Return whether some of the model's code may use a clock or a source of randomness."""
+    functions = code.list_functions(visits)
+    names = {name for function in functions for name in used_names(function.__code__)}
+    modules = {module for function in functions for module in code.references.imported.get(function, ())}
+    named = (value for function in functions for value in code.list_named(function))
+    modules.update(find_module(value) for value in named if issubclass(type(value), ModuleType))
+    return (
+        bool(code.gaps)
+        or any(is_source(visit.value) or may_use_source(visit.value, names) for visit in visits.values())
+        or any(_names_source_in_module(module, names) for module in modules)
+    )
 
 
 def is_source(value: Any) -> bool:
@@ -76,15 +94,15 @@ def is_source(value: Any) -> bool:
 
 def may_use_source(value: Any, names: Collection[str]) -> bool:
     if isinstance(value, ModuleType):
-        return names_source_in_module(value.__name__, names)
+        return _names_source_in_module(value.__name__, names)
     return (
         issubclass(type(value), type)
         and issubclass(value, date)
-        and names_source_in_module("datetime", names)
+        and _names_source_in_module("datetime", names)
     )
 
 
-def names_source_in_module(module: str, names: Collection[str]) -> bool:
+def _names_source_in_module(module: str, names: Collection[str]) -> bool:
     if module in ("time", "datetime", "os"):
         return not (_ENTROPY if module == "os" else _CLOCKS).isdisjoint(names)
     return module in (*_RANDOM_MODULES, "numpy.random") or (module == "numpy" and "random" in names)
@@ -178,7 +196,25 @@ def forbid_nondeterminism(label: str, sleeps: set[SourceLine]) -> Iterator[None]
             raise HiddenState(f"{label} depends on something that is not in the state: it {hook.violation}")
 
 
-def list_assumptions() -> Iterator[str]:
-    """Yield what must be assumed of a model that names a source, if `forbid_nondeterminism` sees no calls."""
-    if not can_observe_calls():
-        yield "no method reads a clock or draws a random number (a debugger or profiler prevents the test)"
+@contextmanager
+def forbid_nondeterministic_setup(label: str, code: ModelCode) -> Iterator[None]:
+    """Enclose the runs of `setup` after its draft, whose code is known."""
+    if not names_source(code, code.with_setup):
+        yield
+        return
+    before = _read_numpy_state()
+    with forbid_nondeterminism(label, set()):
+        yield
+    if _read_numpy_state() != before:  # with a seed, these runs would end in the same state as the draft
+        raise HiddenState(
+            f"{label} draws a random number from numpy.random, so the search would see one outcome only; "
+            f"{CHOOSE_ADVICE}"
+        )
+
+
+def _read_numpy_state() -> object:
+    """The hook does not see the calls of NumPy's shared generator."""
+    if (module := sys.modules.get("numpy.random")) is None:
+        return None
+    _, keys, *rest = module.get_state()
+    return keys.tobytes(), rest
