@@ -18,7 +18,7 @@ FORMER_NAMES: Final[dict[str, dict[str, str]]] = {
         "Answer": "ResultKind",
         "UNCLEAR": "AMBIGUOUS",
         "meaning": "interpret_result",
-        "untaken_warnings": "warn_of_untaken_element",
+        "untaken_warnings": "report_untaken_elements",
         "with_clear_results": "normalise_results",
         "with_true_as_done": "treat_true_as_acknowledgement",
     },

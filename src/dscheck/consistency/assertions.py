@@ -7,7 +7,6 @@ the doubts that count only here: whether the calls have a data type is not known
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import Final
 
 from dscheck.common.account import Account, Doubt, Exercise
@@ -25,7 +24,7 @@ from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REAC
 from dscheck.histories.history import OK, History
 
 _ALGORITHM: Final = "checks by the workload and the programs during the run"
-_DOUBTS_SHAPE: Final = [{"reason": str, "remedy": str, "is_vacuity": bool}]
+_DOUBTS_SHAPE: Final = [{"reason": str, "remedy": str, "is_vacuity": bool, "name?": str}]
 
 
 def has_only_assertions(history: History, request: Request) -> bool:
@@ -49,9 +48,7 @@ def check_assertions(history: History, request: Request) -> Verification:
     count = reached if type(reached) is int and reached > 0 else 0
     account = request.account + history.account + Account(exercised=(Exercise("operation", len(history)),))
     if not history.metadata.findings:
-        doubts = tuple(_list_doubts(history, count))
-        warnings = tuple(text for text in account.warnings if text not in map(str, doubts))
-        account = replace(account, warnings=warnings) + Account(untested=doubts)
+        account += Account(untested=tuple(_list_doubts(history, count)))
     # `Verification` replaces this result if an assertion has failed.
     covered = f"{plural(count, 'assertion')}; the calls were not checked against a data type"
     result = LevelResult(level=ASSERTIONS, verdict=Verdict.HOLDS, covered=covered, algorithm=_ALGORITHM)
@@ -68,17 +65,22 @@ def _list_doubts(history: History, reached: int) -> Iterator[Doubt]:
     """Vacuity comes last, since a search passes over a run whose first doubt is that."""
     entries = history.hints.get(ASSERTION_DOUBTS, [])
     if mismatch := find_mismatch(entries, _DOUBTS_SHAPE, ASSERTION_DOUBTS):
-        yield Doubt(f"the header is malformed: {mismatch}", "record again")
+        yield Doubt(f"the header is malformed: {mismatch}", "record again", name="malformed-header")
         return
-    stored = [Doubt(entry["reason"], entry["remedy"], entry["is_vacuity"]) for entry in entries]
+    stored = [
+        Doubt(
+            entry["reason"], entry["remedy"], entry["is_vacuity"], name=entry.get("name") or "recorded-doubt"
+        )
+        for entry in entries
+    ]
     yield from (doubt for doubt in stored if not doubt.is_vacuity)
     if not reached:
         remedy = (
             "let the workload `assert` a condition (`assert False` and `raise` do not count), "
             f"or name a data type with {format_option('model')}"
         )
-        yield Doubt.of_vacuity("no assertion was reached", remedy)
+        yield Doubt.of_vacuity("no assertion was reached", remedy, name="no-assertion-reached")
     elif not (history.outcome == OK).any():
-        yield Doubt.of_vacuity("no call succeeded")
+        yield Doubt.of_vacuity("no call succeeded", name="no-successful-call")
     else:
         yield from (doubt for doubt in stored if doubt.is_vacuity)

@@ -24,7 +24,7 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.acknowledgements import list_result_kinds, restore_echoes
@@ -80,7 +80,14 @@ def iter_echo_readings(interpretation: Interpretation) -> Iterator[AlternativeRe
                 'file with {"dscheck": 1, "exact": true}; if not, record null'
             )
             count = int(history.echoed.sum())
-            doubt = Omission(f"results of {call.function}", count, reason, remedy, may_hide_violation=True)
+            doubt = Omission(
+                f"results of {call.function}",
+                count,
+                reason,
+                remedy,
+                may_hide_violation=True,
+                name=name_doubt("unchecked-results", call.function),
+            )
             yield AlternativeReading(reason, remedy, _with_recorded_results, (doubt,))
             return
 

@@ -35,13 +35,13 @@ from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
-    TRUNCATED_REASON,
     UNREQUESTED_SECONDS,
     LevelResult,
     describe_abort,
     mark_unchecked,
     undecided_if_holds,
     undecided_if_violated,
+    with_left_out,
 )
 from dscheck.consistency.levels import (
     DURABLE,
@@ -55,6 +55,7 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.consistency.workloads.result import WorkloadResult
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.meanings import PUTS_AND_TAKES
@@ -296,9 +297,6 @@ class HistoryChecks:
         if not self._abort_reason:
             try:
                 results = run()
-                # The recorder could not write everything, and the missing part may have a violation.
-                if self.history.metadata.is_truncated:
-                    results = [undecided_if_holds(result, TRUNCATED_REASON) for result in results]
             except ABORT_EXCEPTIONS as error:
                 self._abort_reason = describe_abort(error)
             else:
@@ -330,16 +328,16 @@ class HistoryChecks:
         if MEMBERSHIP in self._interpretation.source.functions and self._data_type.is_register:
             # `key in store` is checked only if it is false. So a true one is a test that the checkers lack.
             results = [replace(result, vacuous=False, untested_reason="") for result in results]
-        return [self._warn_of_unread_keys(result) for result in results]
+        return [self._with_unread_keys(result) for result in results]
 
-    def _warn_of_unread_keys(self, result: LevelResult) -> LevelResult:
+    def _with_unread_keys(self, result: LevelResult) -> LevelResult:
         is_about_the_end = result.level.partition(":")[0] in ("convergent", "eventual", "cosmos-eventual")
         if not is_about_the_end or result.verdict is not Verdict.HOLDS or result.vacuous:
             return result
         if not len(keys := list_unread_keys(self.history, self.datatype)):
             return result
         example = format_value(self.history.values.value(int(keys[0])))
-        warning = (
-            f"{result.level} was not tested on {plural(len(keys), 'key')} that no client read after a write"
+        reason = f"no client read after a write, so {result.level} was not tested there, as on {example}"
+        return with_left_out(
+            result, [count_omission(len(keys), "key", reason, ignored=True, name="unread-keys")]
         )
-        return replace(result, warnings=(*result.warnings, f"{warning}, such as {example}"))

@@ -208,14 +208,10 @@ class FamilyChecks:
             # These checkers count a delete only as a write, so its result is listed as left out.
             account = history.account + report_unused_results(history)
             results = [
-                add_initial_value_advice(history, self._datatype, replace(result, account=account))
+                add_initial_value_advice(
+                    history, self._datatype, replace(result, account=account + result.account)
+                )
                 for result in sessions.check(history, names, self._limits)
             ]
         # A bound on staleness depends on the unit of the times, so a doubtful unit can make it undecided.
-        warnings = self._interpretation.warnings
-        return [
-            time_unit.undecided_if_unit_looks_wrong(
-                history, replace(result, warnings=(*warnings, *result.warnings))
-            )
-            for result in results
-        ]
+        return [time_unit.undecided_if_unit_looks_wrong(history, result) for result in results]

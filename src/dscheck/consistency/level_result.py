@@ -17,7 +17,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
 from dscheck._compat import aliases
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission, name_doubt
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
@@ -38,6 +38,8 @@ UNREQUESTED_SECONDS: Final = 2.0
 """After a violation, unrequested levels get this much work, in nominal seconds."""
 NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
 """Why a level was not tested, if its checker gives no `untested_reason`."""
+NOTHING_TESTED: Final = "nothing-tested"
+"""The name of the doubt that the history could violate no requested level."""
 _NO_ACCOUNT: Final = Account()
 _HIGHER_LIMITS: Final = (Remedy.SET_TIME, Remedy.MORE_TIME, Remedy.MORE_MEMORY)
 
@@ -151,12 +153,10 @@ class LevelResult:
     """Set if a limit stopped the search for a linearization."""
     implied_by: str | None = None
     """The level from which this verdict follows, if this level was not checked directly."""
-    warnings: tuple[str, ...] = ()
-    """Signs that the verdict is weaker than it looks, such as keys without a version order."""
     vacuous: bool = False
     """Whether it holds only because nothing was recorded that could have violated it."""
     untested_reason: str = ""
-    """What the history lacks to test this level in particular. In JSON it is only among the warnings."""
+    """What the history lacks to test this level in particular."""
     interrupted: bool = False
     """Whether Ctrl-C stopped the check. The level is then undecided, or its explanation is brief."""
     out_of_memory: bool = False
@@ -187,14 +187,10 @@ class LevelResult:
 
     @property
     def undecided_reason(self) -> str:
-        """Why the level is undecided; empty if it is not.
-
-        That is the question, or the remarks, or else the warnings.
-        """
+        """Why the level is undecided; empty if it is not."""
         if self.verdict is not Verdict.UNDECIDED:
             return ""
-        reason = "; ".join(self.remarks) or " and ".join(self.warnings)
-        return self.question or reason or "the history has too little information"
+        return self.question or "; ".join(self.remarks) or "the history has too little information"
 
     @property
     def is_stopped_by_limit(self) -> bool:
@@ -204,12 +200,11 @@ class LevelResult:
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
-        del data["size"], data["remarks"], data["untested_reason"], data["out_of_memory"]
+        del data["size"], data["remarks"], data["out_of_memory"]
         del data["account"], data["question"], data["question_remedy"], data["subject"]
         del data["is_given_up"]
         if self.verdict is not Verdict.UNDECIDED:
             data["unexplained"] = None
-        data["warnings"] = tuple(map(str, self.warnings))  # some are of the subclass `Reason`
         return {"promise": data.pop("level"), **data}
 
 
@@ -257,6 +252,18 @@ def with_remark(result: LevelResult, *remarks: str) -> LevelResult:
     if not added:
         return result
     return replace(result, covered="; ".join((result.covered, *added)), remarks=(*result.remarks, *added))
+
+
+def with_left_out(result: LevelResult, omissions: Iterable[Omission]) -> LevelResult:
+    """List what the check could not look at. A violation does not depend on that."""
+    if result.verdict is Verdict.VIOLATED or not (left_out := tuple(omissions)):
+        return result
+    return replace(result, account=result.account + Account(left_out=left_out))
+
+
+def with_note(result: LevelResult, sentence: str) -> LevelResult:
+    """Add a sentence to each witness."""
+    return replace(result, anomalies=tuple(with_detail(anomaly, sentence) for anomaly in result.anomalies))
 
 
 def with_coverage(result: LevelResult, source: LevelResult) -> LevelResult:
@@ -320,8 +327,12 @@ def format_extent(key_count: int, operation_count: int) -> str:
 
 
 def format_untested(level: str, reason: str) -> str:
-    """Return the warning that repeats a result's `untested_reason`."""
     return f"{level} was not tested, as {reason}"
+
+
+def name_untested(level: str) -> str:
+    """Return the name of the doubt that the history could not violate this one of the requested levels."""
+    return name_doubt("untested", level)
 
 
 def format_given_up(levels: Sequence[str]) -> str:

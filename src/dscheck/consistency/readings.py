@@ -13,19 +13,19 @@ There are two kinds of readings:
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from itertools import combinations
+from dataclasses import dataclass, field, replace
+from itertools import chain, combinations
 from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Omission
+from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated, with_detail
-from dscheck.consistency.reasons import PossibleCause
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL
 
@@ -52,6 +52,8 @@ class AlternativeReading:
     """
     doubts: tuple[Omission, ...] = ()
     """What the guess may hide. These doubts are cleared if the history passes under this reading."""
+    name: str = field(default="", kw_only=True)
+    """For a lenient one: what `--accept` takes to rule it out, so that a violation stands."""
 
 
 def check_readings(
@@ -121,7 +123,11 @@ def _confirm_violations(
     """
     confirmed = {result.level: result for result in results}
     standing = [result for result in results if result.verdict is Verdict.VIOLATED]
-    for group in _iter_groups(readings):
+    account = interpretation.recorded.account
+    # The readings that the user has ruled out come last, since they only add a remark to the violation.
+    still_open = [reading for reading in readings if not account.accepts(reading.name)]
+    ruled_out = (group for group in _iter_groups(readings) if any(account.accepts(one.name) for one in group))
+    for group in chain(_iter_groups(still_open), ruled_out):
         if not standing:
             break
         if (checked := _check_group(interpretation, group, check, standing)) is None:
@@ -132,7 +138,7 @@ def _confirm_violations(
                 remaining.setdefault(repeated.level, (variant, repeated))
         for result in standing:
             if result.level not in remaining:
-                confirmed[result.level] = _question_violation(result, group, interpretation.recorded.account)
+                confirmed[result.level] = _question_violation(confirmed[result.level], group, account)
                 continue
             # The level is violated in any case, but the reading may explain the witnesses found at first.
             variant, repeated = remaining[result.level]
@@ -166,16 +172,15 @@ def _question_violation(
     result: LevelResult, group: Sequence[AlternativeReading], account: Account
 ) -> LevelResult:
     cause = " together with ".join(dict.fromkeys(reading.cause for reading in group))
-    distinct_remedies = dict.fromkeys(reading.remedy for reading in group if reading.remedy)
-    remedies = "".join(f"; {remedy}" for remedy in distinct_remedies)
-    if account.allow_vacuous:
-        warning = PossibleCause(f"the violation may be due to {cause}{remedies}")
-        return replace(result, warnings=(*result.warnings, warning))
-    question = f"the apparent violation may be due to {cause}"
+    remedies = list(dict.fromkeys(reading.remedy for reading in group if reading.remedy))
+    if accepted := [reading.name for reading in group if account.accepts(reading.name)]:
+        doubt = Doubt(f"the violation may be due to {cause}", "; ".join(remedies), name=accepted[0])
+        return replace(result, account=result.account + Account(untested=(doubt,)))
+    # Only the whole group explains the violation, so it is enough to rule out one of its readings.
+    remedies.append(f"to accept the violation anyway, use {format_option('accept', group[0].name)}")
+    question, remedy = f"the apparent violation may be due to {cause}", "; ".join(remedies)
     return replace(
-        undecided_if_violated(result, question + remedies),
-        question=question,
-        question_remedy="; ".join(distinct_remedies),
+        undecided_if_violated(result, f"{question}; {remedy}"), question=question, question_remedy=remedy
     )
 
 
@@ -238,9 +243,7 @@ def _are_passes(passes: Sequence[LevelResult], others: Sequence[LevelResult], ac
     if levels <= {result.level for result in others}:
         others = [result for result in others if result.level in levels]
     return all(
-        result.verdict is Verdict.HOLDS
-        and (result.account.allow_vacuous or known.issuperset(result.account.doubts))
-        for result in others
+        result.verdict is Verdict.HOLDS and known.issuperset(result.account.open_doubts) for result in others
     )
 
 

@@ -59,10 +59,6 @@ class Reason(str):
         return reason
 
 
-class PossibleCause(str):
-    """A warning of something outside the system that may explain a violation."""
-
-
 _REMEDY_BY_STOP: Final = {
     STOP_REASONS["time"]: Remedy.MORE_TIME,
     STOP_REASONS["work"]: Remedy.SET_TIME,

@@ -31,6 +31,8 @@ from dscheck.consistency.findings import report_finding, report_node_failures
 from dscheck.consistency.interpretation.excerpts import EXCERPT_CONDITION
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
+    NOTHING_TESTED,
+    TRUNCATED_REASON,
     LevelResult,
     format_given_up,
     mark_unchecked,
@@ -55,7 +57,6 @@ from dscheck.consistency.reports.evidence import (
 from dscheck.consistency.reports.next_steps import format_remedy, list_next_steps
 from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.consistency.workloads.result import WorkloadResult
-from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
@@ -125,16 +126,24 @@ class Verification(Outcome):
         general = tuple(doubt for doubt in self.account.untested if not doubt.level)
         self._set("account", replace(self.account, untested=general))
         self._complete_account()
+        if self.history.metadata.is_truncated:  # the part that was not recorded may have a violation
+            self._withhold_passes(TRUNCATED_REASON)
         if self.account.verdict(complete=True) is not Verdict.HOLDS:  # the account has a doubt
-            obstacle = self.account.obstacle
-            self._set(
-                "level_results", tuple(undecided_if_holds(result, obstacle) for result in self.level_results)
-            )
-            self._set("strongest_satisfied", ())
-        if self.verdict is not Verdict.VIOLATED and not any(one.is_vacuity for one in self.account.untested):
+            self._withhold_passes(self.account.obstacle)
+        if self.verdict is not Verdict.VIOLATED and not self._has_general_vacuity:
             self._set("account", self.account + Account(untested=doubt_untested_levels(self._requested)))
         if self.workload is not None:
             self._set("workload", self.workload.decide(self.level_results))
+
+    def _withhold_passes(self, reason: str) -> None:
+        self._set("level_results", tuple(undecided_if_holds(result, reason) for result in self.level_results))
+        self._set("strongest_satisfied", ())
+
+    @property
+    def _has_general_vacuity(self) -> bool:
+        """Whether a doubt already stands for the untested levels. Accepting another must not hide them."""
+        names = [doubt.name for doubt in self.account.untested if doubt.is_vacuity]
+        return any(name == NOTHING_TESTED or name not in self.account.accepted for name in names)
 
     def _add_violations_of_run(self) -> None:
         """Add what was found during the recording, such as a node that crashed, as violated levels."""
@@ -152,9 +161,12 @@ class Verification(Outcome):
         account = self.account
         if not account.exercised and not self.abort_reason:
             account = build_account(self.history, Decisions(datatype=self.datatype)) + account
-        warnings = Account(warnings=(*list_other_warnings(self.history), *self.warnings))
-        self._set("account", merge_accounts(account, self.level_results) + warnings)
-        # Doubts cannot change a violation. So its warnings are reported as warnings, even with `strict`.
+        results = (
+            result if result.level in self.requested_levels else _without_scope(result)
+            for result in self.level_results
+        )
+        self._set("account", merge_accounts(account, results))
+        # Doubts cannot change a violation, so `strict` adds none.
         if self.account.strict and self.verdict is Verdict.VIOLATED:
             self._set("account", replace(self.account, strict=False))
 
@@ -169,11 +181,6 @@ class Verification(Outcome):
             if worst in verdicts:
                 return worst
         return self.account.verdict(complete=verdicts == {Verdict.HOLDS})
-
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        """The distinct warnings of all levels."""
-        return tuple(dict.fromkeys(text for result in self.level_results for text in result.warnings))
 
     @property
     def given_up_levels(self) -> tuple[str, ...]:
@@ -331,12 +338,12 @@ class Verification(Outcome):
     def _list_doubts_and_warnings(self) -> list[Notice]:
         if self.verdict is not Verdict.VIOLATED:
             return self.account.list_notices()
-        # What was not tested cannot affect a violation. It does affect the other requested levels.
-        of_input = [text for text in self.account.warnings if text not in self.warnings]
-        others = [result for result in self._requested if result.verdict is not Verdict.VIOLATED]
-        of_levels = level_table.list_warnings_of_violations(self._requested)
-        of_levels += [text for result in others for text in result.warnings]
-        return [Notice("warning", text) for text in dict.fromkeys((*of_input, *of_levels))]
+        # What was not tested cannot affect a violation. A reading that the user has ruled out does.
+        violated = (result for result in self._requested if result.verdict is Verdict.VIOLATED)
+        doubts = dict.fromkeys(doubt for result in violated for doubt in result.account.untested)
+        ruled_out = tuple(doubt for doubt in doubts if doubt not in self.history.account.untested)
+        notices = replace(self.account, left_out=(), untested=ruled_out).list_notices()
+        return [notice for notice in notices if notice.kind == "accepted"]
 
     def report(self, *, verbose: bool = False) -> Report:
         """Return the verdict, the evidence, the levels and the account.
@@ -426,8 +433,6 @@ class Verification(Outcome):
 
     def _list_facts(self, *, verbose: bool) -> list[Fact]:
         notices = self.account.list_notices() if verbose else self.list_notices()
-        repeats = level_table.list_repeated_warnings(self.level_results)
-        notices = [notice for notice in notices if notice.is_doubt or notice.text not in repeats]
         facts = self._list_account(verbose=verbose)
         facts += describe_notices(notices, headline=self.sentence(), advice=self.account.advise(self.verdict))
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
@@ -509,6 +514,14 @@ class Verification(Outcome):
             if result.unexplained is not None:
                 rows.update((result.unexplained.operation, *result.unexplained.neighbours))
         return sorted(rows)
+
+
+def _without_scope(result: LevelResult) -> LevelResult:
+    """Drop the rows that only state a level's scope, for a level that does not decide the verdict."""
+    left_out = tuple(omission for omission in result.account.left_out if not omission.ignored)
+    if left_out == result.account.left_out:
+        return result
+    return replace(result, account=replace(result.account, left_out=left_out))
 
 
 def build_aborted(history: History, cause: str, when: str, consistency: Sequence[str]) -> Verification:

@@ -187,7 +187,7 @@ def run(
     if has_only_assertions(history, request):
         return check_assertions(history, request)
     # If the verdict will be undecided in any case, a long search is not worth its time.
-    is_limited = request.time is None and not request.allow_vacuous and _is_undecidable(history)
+    is_limited = request.time is None and _is_undecidable(history, request.account)
     work_limit = WorkLimit(_SECONDS_WITHOUT_VERDICT if is_limited else inf)
     try:
         request, convention = _load_model(history, request, clock)
@@ -234,16 +234,17 @@ def _read(source: History | Source | Iterable[Any], request: Request) -> History
         return _choose_plain_or_versioned(to_history(source, **request.reader_options), request)
 
 
-def _is_undecidable(history: History) -> bool:
+def _is_undecidable(history: History, options: Account) -> bool:
     """Return whether the history can be neither accepted nor refuted, whatever the checkers find.
 
     "Holds" is out of reach if the reader has a doubt that no alternative reading can clear. "Violated" is out
     of reach if no operations are ordered, or if an alternative reading allows anything on every key, as for a
     draft mapping with open questions.
     """
-    alternatives = history.alternatives
+    account = history.account + options
+    alternatives = [one for one in history.alternatives if one.doubts or not account.accepts(one.name)]
     clearable = {doubt for alternative in alternatives for doubt in alternative.doubts}
-    omissions = history.account.left_out
+    omissions = (omission for omission in account.left_out if not account.accepts(omission.name))
     if not any(omission.may_hide_violation and omission not in clearable for omission in omissions):
         return False
     if not history.ordered_in_time and len(set(history.process.tolist())) == len(history):

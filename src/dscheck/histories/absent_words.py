@@ -17,7 +17,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission, name_doubt
 from dscheck.common.lexicon.cells import EMPTY_QUEUE_PATTERN, NULL_PATTERN
 from dscheck.common.option_names import format_option
 from dscheck.histories.accesses import get_stored, iter_scalars, list_comparisons, mark_calls
@@ -41,7 +41,7 @@ _SUMMANDS: Final = (ArgumentKind.AMOUNT, ArgumentKind.ID_AND_AMOUNT, ArgumentKin
 
 
 def apply_declared_words(history: History, vocabulary: Vocabulary, *, is_own_type: bool = False) -> History:
-    """Replace the results that `outcomes` declares absent by nil. Warn of declared words that remain."""
+    """Replace the results that `outcomes` declares absent by nil. List declared words that remain."""
     if not vocabulary.outcomes:
         return history
 
@@ -61,16 +61,18 @@ def apply_declared_words(history: History, vocabulary: Vocabulary, *, is_own_typ
         # A pattern such as `5*` is meant for statuses, and may match any number of values.
         lambda result: type(result) is str and vocabulary.outcomes.get(_normalise(result), "ok") != "ok",
     )
-    warnings = [
-        f"{format_option('outcomes')} does not change the result {shorten_input(word)}, since "
-        + (
+    unused = (
+        Omission(
+            f"{format_option('outcomes')} for the result {shorten_input(word)}",
+            1,
             "it was also written"
             if find_meaning(word) == "absent"
-            else "a result can only be declared absent"
+            else "a result can only be declared absent",
+            name=name_doubt("unused-outcome", word),
         )
         for word in remaining.values()
-    ]
-    return replace(history, account=history.account + Account(warnings=tuple(warnings)))
+    )
+    return replace(history, account=history.account + Account(left_out=tuple(unused)))
 
 
 def guess_absent_words(history: History) -> Alternative | None:
@@ -111,11 +113,8 @@ def build_reading(words: Words, keys: frozenset[int] | None = None) -> Alternati
     # The option `outcomes` cannot name an empty text.
     pairs = ",".join(f"{word}=absent" for word in words.values())
     fix = f"use {format_option('outcomes', shorten_input(pairs))}" if all(words.values()) else "record nil"
-    remedy = (
-        f"if it does, {fix}; if it is an initial value, use "
-        f"{format_option('initial', 'VALUE')}; if neither, use {format_option('allow_vacuous', 'True')}"
-    )
-    return Alternative(cause, remedy, keys, partial(replace_by_nil, words))
+    remedy = f"if it does, {fix}; if it is an initial value, use {format_option('initial', 'VALUE')}"
+    return Alternative(cause, remedy, keys, partial(replace_by_nil, words), name="absent-words")
 
 
 def replace_by_nil(words: Collection[int], history: History) -> History:

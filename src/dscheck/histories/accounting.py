@@ -1,6 +1,6 @@
 """Record a reader's guesses and omissions in the account of a history.
 
->>> print(count_omission(3, "line", "from other loggers").what)
+>>> print(count_omission(3, "line", "from other loggers", ignored=True).what)
 3 lines
 >>> print(name_omission("column", ["host", "level"]).what)
 columns host, level
@@ -20,22 +20,20 @@ from dscheck.histories.history import History, change_versioned
 
 
 def with_account(
-    history: History, *, guesses: Iterable[Guess] = (), left_out: Iterable[Omission] = (), warn: bool = True
+    history: History,
+    *,
+    guesses: Iterable[Guess] = (),
+    left_out: Iterable[Omission] = (),
+    assumptions: Iterable[str] = (),
 ) -> History:
-    """Return the history with these entries added to its account. Omissions with a count of 0 are dropped.
-
-    Args:
-        warn: also add the omissions to `hints["warnings"]`, for callers that ignore the account. Pass False
-            for omissions that every file of a format has.
-    """
+    """Return the history with these entries added to its account. Omissions with a count of 0 are dropped."""
     omissions = tuple(omission for omission in left_out if omission.count)
-    hints = history.hints
-    if omissions and warn:
-        hints = {**hints, "warnings": [*hints.get("warnings", ()), *map(_format_warning, omissions)]}
-    added = Account(guesses=tuple(guesses), left_out=omissions)
+    added = Account(guesses=tuple(guesses), left_out=omissions, assumptions=tuple(assumptions))
     # `history.versioned` is the same input, so it needs the same entries.
-    add_to_versioned = partial(with_account, guesses=added.guesses, left_out=omissions, warn=warn)
-    return replace(change_versioned(history, add_to_versioned), hints=hints, account=history.account + added)
+    add_to_versioned = partial(
+        with_account, guesses=added.guesses, left_out=omissions, assumptions=added.assumptions
+    )
+    return replace(change_versioned(history, add_to_versioned), account=history.account + added)
 
 
 def count_omission(
@@ -47,6 +45,7 @@ def count_omission(
     remedy: str = "",
     may_hide: bool = False,
     ignored: bool = False,
+    name: str = "",
 ) -> Omission:
     """Return the omission of `count` things.
 
@@ -57,10 +56,10 @@ def count_omission(
         may_hide: whether they may hide a violation, which makes the omission a doubt.
         ignored: whether they are left out on purpose, because the user chose so or because they contain
             nothing to check.
+        name: what `--accept` takes. It is needed unless they are `ignored`.
     """
-    return Omission(
-        plural(count, unit) + qualifier, count, reason, remedy, may_hide, ignored, unit, qualifier
-    )
+    what = plural(count, unit) + qualifier
+    return Omission(what, count, reason, remedy, may_hide, ignored, unit, qualifier, name=name)
 
 
 def name_omission(
@@ -70,18 +69,10 @@ def name_omission(
     noun = f"{kind}s" if len(labels) > 1 else kind
     what = f"{noun} {shorten_input(', '.join(labels))}"
     field_names = tuple(labels) if kind == "field" else ()
-    return Omission(what, len(labels), reason, remedy, ignored=ignored, field_names=field_names)
+    name = "" if ignored else f"unused-{kind}s"
+    return Omission(what, len(labels), reason, remedy, ignored=ignored, name=name, field_names=field_names)
 
 
 def guess_initial_value(history: History) -> list[Guess]:
     """Return the initial value in `hints` as a guess, for a reader that has inferred it."""
     return [Guess("initial", json.dumps(history.hints["initial"]))] if "initial" in history.hints else []
-
-
-def list_other_warnings(history: History) -> list[str]:
-    repeated = set(map(_format_warning, history.account.left_out))
-    return [text for text in history.hints.get("warnings", ()) if text not in repeated]
-
-
-def _format_warning(omission: Omission) -> str:
-    return f"left out: {omission}"

@@ -43,10 +43,10 @@ def with_alternative_on_keys(history: History, alternative: Alternative) -> Hist
     return with_alternatives(change_versioned(history, add), alternative)
 
 
-def with_doubts(history: History, doubts: Sequence[Omission], *changes: Change, warn: bool = True) -> History:
+def with_doubts(history: History, doubts: Sequence[Omission], *changes: Change) -> History:
     """Add doubts to the account, and a reading for each change. The doubts are cleared if all these pass."""
     alternatives = (Alternative(doubts[0].reason, change=change, doubts=tuple(doubts)) for change in changes)
-    return with_alternatives(with_account(history, left_out=doubts, warn=warn), *alternatives)
+    return with_alternatives(with_account(history, left_out=doubts), *alternatives)
 
 
 def with_unknown_outcomes(history: History, rows: Mask, doubt: Omission) -> History:

@@ -209,7 +209,9 @@ class Builder:
         if not (lines := [row.line for row in rows if row.lacks_step]):
             return history
         reason = f"the completion lacks one of its steps, as in line {lines[0]}"
-        lost = count_omission(len(lines), "invocation", reason, remedy=CHANGED_STEP_FIX, may_hide=True)
+        lost = count_omission(
+            len(lines), "invocation", reason, remedy=CHANGED_STEP_FIX, may_hide=True, name="changed-steps"
+        )
         return with_account(history, left_out=[lost])
 
     def _next_time(self, at: float | None) -> float:

@@ -112,6 +112,10 @@ class Event:
     detail: str = ""
 
 
+AMBIGUOUS_INPUT: Final = "ambiguous-input"
+"""The name of an alternative that was stored without one."""
+
+
 @dataclass(frozen=True, slots=True)
 class Alternative:
     """Another reading of the input: an interpretation that the reader could have chosen where it guessed.
@@ -140,6 +144,8 @@ class Alternative:
     """Entries of the account that make "holds" undecided until all readings that list them pass."""
     is_open_order: bool = False
     """Whether `change` gives another real-time order that the input allows. A pass in any one is enough."""
+    name: str = field(default=AMBIGUOUS_INPUT, kw_only=True)
+    """For one without `doubts`: what `--accept` takes to rule it out, so that a violation stands."""
 
 
 # The decorator keeps two fields of earlier releases working, as views of `alternatives`.
@@ -194,7 +200,7 @@ class History:
     """The name of the format that it was read from."""
     hints: dict[str, Any] = field(default_factory=dict)
     """Metadata from the input: `datatype` ("queue", "cas-register", "list-append", ...), `initial` (the value
-    of every key before its first write), `warnings` (for the user), and others.
+    of every key before its first write), and others.
     """
     account: Account = field(default_factory=Account)
     """What the reader guessed or left out, and what a recording did not cover. The report prints it."""
@@ -345,8 +351,8 @@ of the setup or the nemesis."""
 NO_PROCESSES: Final = "no_processes"
 """The hint behind `Metadata.lacks_processes`."""
 
-NOT_VERSIONED: Final = "not read as a versioned-kv"
-"""Not a hint, but the start of the warning that says why a table has no `History.versioned`."""
+UNREAD_VERSIONS: Final = "unread-versions"
+"""Not a hint, but the name of the omission that says why a table has no `History.versioned`."""
 
 INFERRED_INITIAL: Final = "inferred_initial"
 """The hint that the checker, and not the user, has chosen the initial values."""

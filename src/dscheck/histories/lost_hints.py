@@ -68,7 +68,7 @@ For example, `add` and `read` suggest a set, but reads that return numbers show 
 def list_lost_hints(before: History, after: History) -> Iterator[str]:
     for name, description in _DESCRIPTIONS.items():
         hint = _get_hint(before, name)
-        # a copy may gain a warning about the unit of its times, which is no loss
+        # a copy may gain a guess about the unit of its times, which is no loss
         is_gained = name == "looks_like" and hint is None
         if hint != _get_hint(after, name) and not is_gained:
             yield description

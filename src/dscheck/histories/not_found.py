@@ -23,7 +23,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.lexicon.errors import PERHAPS_MISSING, SERVER_MISSING
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
@@ -114,8 +114,10 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
         return history
     sources = [str(history.values.value(code)) for code in np.unique(errors[is_missing]).tolist()]
     remedy = _suggest_remedy(sources)
-    omission = count_omission(len(rows), "failed read", _REASON, remedy=remedy, may_hide=True)
-    return with_doubts(history, [omission], _FoundNothing(partial(_mark_rows, rows)), warn=False)
+    omission = count_omission(
+        len(rows), "failed read", _REASON, remedy=remedy, may_hide=True, name="not-found-errors"
+    )
+    return with_doubts(history, [omission], _FoundNothing(partial(_mark_rows, rows)))
 
 
 def _mark_rows(rows: npt.NDArray[np.int64], history: History) -> Mask:
@@ -168,13 +170,19 @@ def with_raised_reading(history: History, rows: Sequence[int]) -> History:
     counts = Counter(history.watched[row].error for row in rows)
     omissions = tuple(
         count_omission(
-            count, "read", _REASON, qualifier=f" that raised {name}", remedy=_RAISED_REMEDY, may_hide=True
+            count,
+            "read",
+            _REASON,
+            qualifier=f" that raised {name}",
+            remedy=_RAISED_REMEDY,
+            may_hide=True,
+            name=name_doubt("not-found-errors", name),
         )
         for name, count in counts.items()
     )
     # identify the reads by file and line, because rows may be removed before the reading is applied
     locations = frozenset(map(history.locate, rows))
-    return with_doubts(history, omissions, _FoundNothing(partial(_mark_locations, locations)), warn=False)
+    return with_doubts(history, omissions, _FoundNothing(partial(_mark_locations, locations)))
 
 
 def _mark_locations(locations: frozenset[tuple[str, int]], history: History) -> Mask:

@@ -188,8 +188,7 @@ def read(
         **options: options of the format's reader, such as `order`, `truncated` or `columns`.
 
     Returns:
-        The history. Its `account` lists the reader's guesses and omissions, and `hints["warnings"]` has the
-        warnings.
+        The history. Its `account` lists the reader's guesses, omissions and assumptions.
 
     Raises:
         HistoryError: the input is unreadable, has an unknown format, exceeds a limit, or is not a well-formed

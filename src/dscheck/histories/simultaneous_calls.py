@@ -23,7 +23,6 @@ from dataclasses import replace
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.option_names import format_option
 from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.history import FAIL, NEVER, Alternative, History, select_rows
 from dscheck.specifications.meanings import match_functions
@@ -72,7 +71,7 @@ def doubt_order_of_instants(history: History, *, may_be_reordered: bool) -> Hist
     # If the history is not `ordered_in_time`, the check does not rely on real time, so the lines are trusted.
     if may_be_reordered and history.ordered_in_time:
         if not is_moved.any():
-            remedy = f"if the lines list them in order, use {format_option('allow_vacuous', 'True')}"
+            remedy = ""  # the lines may well list them in order
     else:
         before, after = before[is_moved], after[is_moved]
     # Without pairs in doubt, `_doubt_affected_keys` adds nothing. Where results depend on the caller, a call
@@ -188,4 +187,4 @@ def _make_alternative(history: History, before: Rows, after: Rows, remedy: str) 
     keys = frozenset((simultaneous.key if simultaneous.micro is None else simultaneous.micro.key).tolist())
     process = history.values.value(int(simultaneous.process[0]))
     cause = f"the unknown order of the calls that process {process} made at the same time"
-    return Alternative(cause, remedy, keys)
+    return Alternative(cause, remedy, keys, name="simultaneous-calls")

@@ -21,7 +21,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Omission
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import FAIL, INFO, NEVER, OK, OUTCOMES, Alternative, History
+from dscheck.histories.history import AMBIGUOUS_INPUT, FAIL, INFO, NEVER, OK, OUTCOMES, Alternative, History
 
 Lines = npt.NDArray[np.int64]
 VALUE_FIELDS: Final = ("process", "key", "argument", "result")
@@ -47,6 +47,7 @@ class StoredAlternative(NamedTuple):
     """None for all keys."""
     changes: tuple[Change, ...] | None = None
     """None if the reading is only that anything may have happened on `keys`."""
+    name: str = AMBIGUOUS_INPUT
 
 
 class StoredDoubts(NamedTuple):
@@ -91,7 +92,9 @@ def export_alternatives(history: History, lines: Lines | None = None) -> list[St
             changes: tuple[Change, ...] | None = alternative.change.changes
         else:
             changes = _list_changes(history, alternative, history.line if lines is None else lines)
-        stored.append(StoredAlternative(alternative.cause, alternative.remedy, keys, changes))
+        stored.append(
+            StoredAlternative(alternative.cause, alternative.remedy, keys, changes, alternative.name)
+        )
     return stored
 
 
@@ -99,9 +102,9 @@ def restore_alternatives(stored: Iterable[StoredAlternative], history: History) 
     """Invert `export_alternatives`. Changes with the same cause, from several files, become one."""
     alternatives = []
     merged: dict[Alternative, tuple[Change, ...]] = defaultdict(tuple)
-    for cause, remedy, keys, changes in stored:
+    for cause, remedy, keys, changes, name in stored:
         alternative = Alternative(
-            cause, remedy, None if keys is None else frozenset(map(history.values.code, keys))
+            cause, remedy, None if keys is None else frozenset(map(history.values.code, keys)), name=name
         )
         if changes is None:
             alternatives.append(alternative)

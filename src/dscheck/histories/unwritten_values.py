@@ -21,7 +21,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.option_names import format_option
 from dscheck.histories.accesses import (
     SAMPLE_ROWS,
     Accesses,
@@ -55,12 +54,11 @@ def with_misread_values(history: History) -> History:
         return history
     if not _has_value(history, accesses.read) and _count_late_reads(history) >= _SEVERAL:
         cause = "the column or field of the results, since no read returns a value"
-        remedy = f"if the results were read correctly, use {format_option('allow_vacuous', 'True')}"
-        return with_alternative_on_keys(history, Alternative(cause, remedy))
+        return with_alternative_on_keys(history, Alternative(cause, name="empty-results"))
     if _expects_unwritten_values(history, accesses.written):
         cause = "the expected values of cas, since none of them was written"
         remedy = 'if they are versions, give the argument {"value": ..., "if_version": ...} in a mapping'
-        return with_alternative_on_keys(history, Alternative(cause, remedy))
+        return with_alternative_on_keys(history, Alternative(cause, remedy, name="unwritten-expectations"))
     return _with_other_form(history, accesses)
 
 
@@ -97,7 +95,7 @@ def _with_other_form(history: History, accesses: Accesses) -> History:
     else:
         return history
     keys = frozenset(accesses.keys[is_unwritten].tolist())
-    return with_alternative_on_keys(history, Alternative(cause, _REMEDY, keys))
+    return with_alternative_on_keys(history, Alternative(cause, _REMEDY, keys, name="unwritten-values"))
 
 
 def _expects_unwritten_values(history: History, written: Codes) -> bool:

@@ -33,5 +33,7 @@ def doubt_queries_in_keys(history: History) -> History:
     if example is None:
         return history
     what = f"the query of keys such as {shorten(example, 60)}"
-    doubt = Omission(what, 1, "it may be an option", _REMEDY, may_hide_violation=True)
-    return with_alternative_on_keys(with_account(history, left_out=[doubt]), Alternative(what, _REMEDY))
+    doubt = Omission(what, 1, "it may be an option", _REMEDY, may_hide_violation=True, name="query-in-key")
+    return with_alternative_on_keys(
+        with_account(history, left_out=[doubt]), Alternative(what, _REMEDY, name="query-in-key")
+    )

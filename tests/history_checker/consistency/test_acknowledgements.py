@@ -26,6 +26,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.specifications.catalogue import by_name
 from history_checker.linearizability.simulated import CLIENTS, inject_error, run_sequentially
+from history_checker.rows import join_rows, list_left_out
 from support.sampling import scale_count
 
 ACKNOWLEDGEMENTS = ["OK", "ok", ":ok", "+OK", "Success", "STORED", 1]
@@ -109,7 +110,7 @@ def test_two_results_of_a_single_payment_are_undecided() -> None:
     """`created` and `duplicate` would be correct and two receipts would not, but they look alike."""
     result = verify(build_sequential([("pay", ("order 7", 100), "ch_1"), ("pay", ("order 7", 100), "ch_2")]))
     assert result.verdict is Verdict.UNDECIDED
-    assert "if ch_1 and ch_2 are receipts, order 7 was paid twice" in result.warnings[0]
+    assert "if ch_1 and ch_2 are receipts, order 7 was paid twice" in result.sentence()
 
 
 def test_a_foreign_release_violates_only_an_owned_lock() -> None:
@@ -118,7 +119,7 @@ def test_a_foreign_release_violates_only_an_owned_lock() -> None:
         builder.respond(builder.invoke(process, function), 1)
     foreign, twice = (replace(builder.build(), name=name) for name in "ab")
     foreign.outcome[3] = FAIL
-    assert "process 1 released a lock that it had not acquired (line 2)" in verify(foreign).warnings[0]
+    assert "process 1 released a lock that it had not acquired, at line 2" in verify(foreign).sentence()
     assert verify(foreign, model="owned-lock").verdict is Verdict.VIOLATED
     assert 'use model="reentrant-lock"' in str(verify(twice))
 
@@ -157,33 +158,32 @@ def test_reacquiring_is_undecided_unless_the_lock_type_is_named() -> None:
         ("put", "a", "b", "kv"),
     ],
 )
-def test_warns_of_unchecked_results(function: str, argument: Any, result: Any, model: str) -> None:
-    warnings = verify(build_sequential([(function, argument, result)]), model=model).warnings
-    assert f"results of {function}, such as {result}, are not checked" in warnings[0]
-    warnings = verify(build_sequential([(function, argument, "OK")]), model=model).warnings
-    assert not any("not checked" in warning for warning in warnings)
+def test_lists_unchecked_results(function: str, argument: Any, result: Any, model: str) -> None:
+    [row] = list_left_out(verify(build_sequential([(function, argument, result)]), model=model))
+    assert row.startswith(f"results of {function} (read as acknowledgements")
+    assert not list_left_out(verify(build_sequential([(function, argument, "OK")]), model=model))
 
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(
-    ("results", "expected", "warning"),
+    ("results", "expected", "row"),
     [
         ([1, 2, 3], Verdict.HOLDS, ""),
         ([1, 2, 2], Verdict.VIOLATED, "counter's new value"),
         ([1, 2, 1], Verdict.VIOLATED, "counter's new value"),
-        ([1, 2, 4], Verdict.UNDECIDED, "not checked"),  # an increment may have been applied twice
-        ([1, 2, 2, 9], Verdict.UNDECIDED, "not checked"),
-        ([17, 18, 18], Verdict.UNDECIDED, "not checked"),
-        ([0, 1, 2], Verdict.HOLDS, "counter's previous value"),
-        ([1, 1, 1], Verdict.UNDECIDED, "not checked"),  # rows that were changed
-        ([17, 19, 24], Verdict.UNDECIDED, "not checked"),  # revisions of a store
-        (["+OK", None, 3], Verdict.UNDECIDED, "not checked"),
+        ([1, 2, 4], Verdict.UNDECIDED, "results of inc"),  # an increment may have been applied twice
+        ([1, 2, 2, 9], Verdict.UNDECIDED, "results of inc"),
+        ([17, 18, 18], Verdict.UNDECIDED, "results of inc"),
+        ([0, 1, 2], Verdict.HOLDS, "the value before"),
+        ([1, 1, 1], Verdict.UNDECIDED, "results of inc"),  # rows that were changed
+        ([17, 19, 24], Verdict.UNDECIDED, "results of inc"),  # revisions of a store
+        (["+OK", None, 3], Verdict.UNDECIDED, "results of inc"),
     ],
 )
-def test_interprets_the_results_of_increments(results: list[Any], expected: Verdict, warning: str) -> None:
+def test_interprets_the_results_of_increments(results: list[Any], expected: Verdict, row: str) -> None:
     result = verify(build_sequential([("inc", None, number) for number in results]))
     assert (result.datatype, result.verdict) == ("counter", expected)
-    assert warning in " ".join(result.warnings)
+    assert row in str(result)
 
 
 @pytest.mark.slow
@@ -218,7 +218,7 @@ def test_store_wide_revisions_are_not_counter_values() -> None:
     builder.respond(builder.invoke(0, "read", key=0), 2)
     result = verify(builder.build())
     assert result.verdict is Verdict.HOLDS
-    assert "not checked" in result.warnings[0]
+    assert "read as acknowledgements" in join_rows(result)
 
 
 @pytest.mark.parametrize(
@@ -249,7 +249,7 @@ def test_true_means_changed_only_if_false_also_occurs(change: str, argument: Any
     result = verify(build_sequential(twice))
     assert result.verdict is Verdict.UNDECIDED
     assert f"results of {change}" in result.sentence()
-    assert f"{change} never returned false" in result.warnings[0]
+    assert verify(build_sequential(twice), accept=[f"unchecked-results:{change}", "nothing-tested"])
     assert verify(build_sequential(twice), allow_vacuous=True)
     assert verify(build_sequential([*twice, (change, argument, False)])).verdict is Verdict.VIOLATED
 
@@ -292,7 +292,7 @@ def test_rejects_a_set_whose_adds_have_no_element() -> None:
         verify(build_sequential([("add", None, (1, 10)), ("read", None, ((1, 10),))]))
 
 
-def test_warns_of_an_element_left_after_a_failed_dequeue() -> None:
+def test_lists_an_element_left_after_a_failed_dequeue() -> None:
     """Jepsen's clients record a dequeue from an empty queue as a failure."""
     builder = Builder()
     builder.respond(builder.invoke(0, "enqueue", 1))
@@ -301,12 +301,12 @@ def test_warns_of_an_element_left_after_a_failed_dequeue() -> None:
     builder.respond(builder.invoke(1, "dequeue"), outcome=FAIL)
     result = verify(builder.build(), model="unordered-queue")
     assert result.verdict is Verdict.HOLDS
-    assert "1 was never removed, although a dequeue failed later" in result.warnings[0]
+    assert "1 element (never removed, although a dequeue failed later" in join_rows(result)
 
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(
-    ("pops", "is_warned"),
+    ("pops", "is_listed"),
     [
         ([("y", None, FAIL)], False),
         ([("x", None, FAIL), ("y", None, INFO)], True),
@@ -314,12 +314,11 @@ def test_warns_of_an_element_left_after_a_failed_dequeue() -> None:
         ([("x", 1, OK), ("x", None, FAIL)], False),
     ],
 )
-def test_only_the_removals_on_its_key_decide_the_warning(pops: list[Any], is_warned: bool) -> None:
+def test_only_the_removals_on_its_key_decide_the_row(pops: list[Any], is_listed: bool) -> None:
     builder = Builder()
     builder.respond(builder.invoke(0, "push", 1, key="x"))
     if ("y", 1, OK) in pops:
         builder.respond(builder.invoke(0, "push", 1, key="y"))
     for key, result, outcome in pops:
         builder.respond(builder.invoke(1, "pop", key=key), result, outcome=outcome)
-    warnings = verify(builder.build(), model="stack").warnings
-    assert any("1 was never removed" in warning for warning in warnings) == is_warned
+    assert ("never removed" in join_rows(verify(builder.build(), model="stack"))) == is_listed

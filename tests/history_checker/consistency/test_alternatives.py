@@ -55,7 +55,7 @@ def test_a_violation_on_another_key_stands(transactions: bool) -> None:
 def test_allow_vacuous_reports_the_violation_and_names_the_column() -> None:
     result = verify(with_unused_column(stale_reads("x"), "x"), allow_vacuous=True)
     assert result.verdict is Verdict.VIOLATED
-    assert any("the unused column nx" in warning for warning in result.warnings)
+    assert "the violation may be due to the unused column nx" in str(result)
 
 
 def test_alternatives_and_final_reads_survive_merging() -> None:

@@ -65,7 +65,9 @@ def check(path: Path, level: str) -> Durability:
 
 
 def summarize(found: Durability) -> str:
-    return "lost" if found.violation else "doubt" if found.doubts else "warning" if found.warnings else "kept"
+    if found.violation or found.doubts:
+        return "lost" if found.violation else "doubt"
+    return "unchecked" if found.left_out else "excused" if found.excused else "kept"
 
 
 W1, W2, INC = call("write", 1), call("write", 2), call("inc", 1)
@@ -169,10 +171,10 @@ PAY = call("pay", [0, 5], 7)
         ("kept", "register", SEQUENTIAL, [W1, W2, KILL, call("read", None, 1), final(2)]),
         ("kept", "cas-register", SEQUENTIAL, [W1, call("cas", [5, 2], False), KILL, final(1)]),
         # the greatest timestamp may win: without faults, among replicas, or if it did before the fault
-        ("warning", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),
-        ("warning", "register", "eventual", [W1, W2, KILL, final(1), final(1)]),
+        ("excused", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),
+        ("excused", "register", "eventual", [W1, W2, KILL, final(1), final(1)]),
         (
-            "warning",
+            "excused",
             "register",
             "eventual",
             [*REVERTING, on("x", W1), on("x", W2), KILL, final(1, key="x"), final(3, key="y")],
@@ -180,7 +182,7 @@ PAY = call("pay", [0, 5], 7)
         ("doubt", "register", SEQUENTIAL, [W1, KILL, W2, call("read", None, 1), KILL, final(1)]),
         ("doubt", "register", SEQUENTIAL, [KILL, W1, W2, WAIT, final(1)]),
         # replicas may lag
-        ("warning", "set", SEQUENTIAL, [call("add", 1), WAIT, final([]), final([1])]),
+        ("excused", "set", SEQUENTIAL, [call("add", 1), WAIT, final([]), final([1])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, final([]), final([1])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), final([1])]),
         ("lost", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), WAIT, final([1])]),
@@ -191,12 +193,12 @@ PAY = call("pay", [0, 5], 7)
         ("doubt", "counter", SEQUENTIAL, [INC, call("read", None, 0), KILL, INC, final(1)]),
         ("doubt", "unordered-queue", SEQUENTIAL, [call("enqueue", 1), final(None, "dequeue")]),
         # what a level allows
-        ("warning", "counter", "read-committed", [*RACING_INCS, KILL, final(1)]),
+        ("excused", "counter", "read-committed", [*RACING_INCS, KILL, final(1)]),
         ("lost", "counter", "read-committed", [*RACING_INCS, KILL, final(0)]),
-        ("warning", "counter", "read-committed", [*RACING_INCS * 150, KILL, final(150)]),
+        ("excused", "counter", "read-committed", [*RACING_INCS * 150, KILL, final(150)]),
         ("lost", "counter", "read-committed", [*RACING_INCS * 150, KILL, final(149)]),
         (
-            "warning",
+            "excused",
             "counter",
             "read-committed",
             [call("add", 5), call("add", -3, overlaps=True), KILL, final(-3)],
@@ -259,7 +261,7 @@ PAY = call("pay", [0, 5], 7)
         ("lost", "versioned-kv", "durable", [PUT | {"argument": {}}, KILL, listing()]),
         ("lost", "versioned-kv", "durable", [PUT, call("delete", None, True, key="d/b"), KILL, EXISTS]),
         ("kept", "versioned-kv", "durable", [PUT, KILL, EXISTS]),
-        ("warning", "versioned-kv", "durable", [PUT, PUT | {"argument": {"value": "w"}}, KILL, EXISTS]),
+        ("unchecked", "versioned-kv", "durable", [PUT, PUT | {"argument": {"value": "w"}}, KILL, EXISTS]),
         # a write is not hidden by a later part of the same data
         ("lost", "kv", "durable", [call("append", "1"), call("append", "12"), KILL, final("12", "get")]),
         (
@@ -295,7 +297,12 @@ PAY = call("pay", [0, 5], 7)
         # a page shows nothing about the keys after it
         ("doubt", "versioned-kv", SEQUENTIAL, [PUT, KILL, listing("d/a", more=True)]),
         ("lost", "versioned-kv", SEQUENTIAL, [PUT, KILL, listing("d/c", more=True)]),
-        ("kept", "versioned-kv", SEQUENTIAL, [PUT | {"argument": {"value": "v", "ttl": 1}}, KILL, listing()]),
+        (
+            "unchecked",
+            "versioned-kv",
+            SEQUENTIAL,
+            [PUT | {"argument": {"value": "v", "ttl": 1}}, KILL, listing()],
+        ),
     ],
 )
 def test_a_missing_write_is_lost_only_without_another_explanation(
@@ -329,7 +336,7 @@ def test_one_final_reader_does_not_show_that_there_is_one_node(level, datatype, 
         ("lost", SEQUENTIAL, "aa"),
         ("doubt", SEQUENTIAL, "ab"),
         ("doubt", SEQUENTIAL, "baa"),
-        ("warning", "eventual", "aa"),
+        ("excused", "eventual", "aa"),
     ],
 )
 def test_replicas_may_reorder_writes_unless_the_level_orders_them(expected, level, processes, tmp_path):
@@ -348,7 +355,7 @@ def test_replicas_may_reorder_writes_unless_the_level_orders_them(expected, leve
         ("lost", ["ab", "bc"], ["abc", "b"], "abcb"),
         ("kept", ["a", "ab", "b"], ["ba"], "abbaab"),
         ("doubt", ["a"], [], "aa"),
-        ("warning", ["a" * size for size in range(2, 40, 2)], ["aaa"], "a" * 381),
+        ("unchecked", ["a" * size for size in range(2, 40, 2)], ["aaa"], "a" * 381),
     ],
 )
 def test_one_choice_of_appends_must_explain_a_string(expected, acknowledged, indeterminate, text, tmp_path):
@@ -364,7 +371,7 @@ def test_one_choice_of_appends_must_explain_a_string(expected, acknowledged, ind
         ("lost", 2, 100_001),
         ("kept", 2, 100_006),
         ("lost", 30, 1_500_000),
-        pytest.param("warning", 100, 5_050_000, marks=pytest.mark.slow),
+        pytest.param("unchecked", 100, 5_050_000, marks=pytest.mark.slow),
     ],
 )
 def test_large_indeterminate_amounts_hide_no_loss(expected, count, total, tmp_path):
@@ -401,8 +408,8 @@ def test_a_later_check_allows_what_the_level_of_the_run_does(tmp_path: Path) -> 
     ("levels", "promised", "exit_code", "remark"),
     [
         (["durable"], "", 1, "give it as the hint promised_level"),
-        (["durable"], "mine:default", 0, "which mine:default permits"),
-        (["durable"], "postgres:read-committed", 0, "which read-committed permits"),
+        (["durable"], "mine:default", 3, "which mine:default permits"),
+        (["durable"], "postgres:read-committed", 3, "which read-committed permits"),
         (["durable"], "postgres:serializable", 1, "it should be 7"),
         (["durable", "non-negative-balances"], "", 0, "which non-negative-balances permits"),
     ],
@@ -651,10 +658,8 @@ def test_a_conditional_write_comes_last_only_if_its_condition_may_be_true(expect
         )
 
 
-@pytest.mark.parametrize(("total", "expected"), [(21, "warning"), (22, "kept")])
-def test_results_that_were_not_compared_with_all_choices_cause_a_warning(
-    total, expected, tmp_path, monkeypatch
-):
+@pytest.mark.parametrize(("total", "expected"), [(21, "unchecked"), (22, "kept")])
+def test_results_that_were_not_compared_with_all_choices_are_left_out(total, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(sum_losses, "_MAX_UPDATES_REPLAYED", 1)
     updates = [call("add", amount, **UNKNOWN) for amount in range(1, 8)]
     story = [*updates, call("add_and_get", 1, 22), KILL, final(total)]

@@ -17,7 +17,8 @@ from dscheck.specifications.catalogue import SPECIFICATIONS
 def build_sequential(*operations: tuple[str, Any, Any]) -> History:
     """Build a history of (function, argument, result) operations."""
     builder = Builder()
-    for process, (function, argument, result) in enumerate(operations):
+    for number, (function, argument, result) in enumerate(operations):
+        process = 0 if function == "unlock" else number  # the first process holds the lock
         builder.respond(builder.invoke(process, function, argument), result)
     return builder.build()
 

@@ -8,6 +8,7 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.histories.errors import HistoryError
+from history_checker.rows import join_rows
 
 HOLDS, VIOLATED = Verdict.HOLDS, Verdict.VIOLATED
 
@@ -31,8 +32,8 @@ HOLDS, VIOLATED = Verdict.HOLDS, Verdict.VIOLATED
 def test_arguments_become_keys_if_every_operation_has_one(verdict: Verdict, operations: list[Any]) -> None:
     result = verify(operations)
     assert result.verdict is verdict
-    has_warning = "is read as the key" in "".join(result.warnings)
-    assert has_warning is any(isinstance(operation[2], str) for operation in operations)
+    has_guess = "key=the argument" in join_rows(result)
+    assert has_guess is any(isinstance(operation[2], str) for operation in operations)
 
 
 @pytest.mark.sampled(2)

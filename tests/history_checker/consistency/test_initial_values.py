@@ -24,6 +24,7 @@ from history_checker.linearizability.small import (
     matches_oracle,
     with_info,
 )
+from history_checker.rows import join_rows
 
 
 def run(specification: Specification, operations: list[CallTuple]) -> Any:
@@ -72,7 +73,7 @@ def test_agrees_with_brute_force_given_an_initial_value(name: str) -> None:
         for level, holds in expected.items():
             for subject, model in ((with_hint, name), (history, specification)):
                 result = verify(subject, model=model, consistency=[level], allow_vacuous=True)
-                assert matches_oracle(result.verdict, result.warnings, holds)
+                assert matches_oracle(result, holds)
             outcomes.add((level, holds))
     assert len(outcomes) == 6, "every level both holds and is violated"
 
@@ -144,7 +145,7 @@ def test_the_model_overrides_the_declared_initial_value() -> None:
     assert verify(history).verdict is Verdict.VIOLATED
     result = verify(history, model="register:initial=5")
     assert result.verdict is Verdict.HOLDS
-    assert "declares the initial value 4; it is checked with 5" in result.warnings[0]
+    assert "declares the initial value 4; it is checked with 5" in join_rows(result)
 
 
 def test_rejects_one_initial_value_per_key() -> None:

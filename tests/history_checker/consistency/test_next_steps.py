@@ -50,10 +50,8 @@ def test_a_limit_before_the_check_has_a_next_step() -> None:
 
 def test_the_reason_of_a_level_omits_its_size() -> None:
     size = "pram: holds; 3 reads; 2 writes"
-    result = LevelResult(
-        level="x", verdict=Verdict.UNDECIDED, covered=size, algorithm="", warnings=("a warning",)
-    )
-    assert result.undecided_reason == "a warning"
+    result = LevelResult(level="x", verdict=Verdict.UNDECIDED, covered=size, algorithm="")
+    assert result.undecided_reason == "the history has too little information"
     for explained in (with_remark(result, "no order"), with_undecided_reasons(result, ["no order"])):
         assert (explained.size, explained.undecided_reason) == (size, "no order")
 

@@ -25,6 +25,7 @@ from history_checker.brute.orders import get_call
 from history_checker.consistency.test_stated_facts import TRANSACTIONS
 from history_checker.linearizability.menus import MENUS, OPTIONS
 from history_checker.linearizability.small import generate_history, with_info
+from history_checker.rows import is_reinterpreted
 from support.browser import Tab, needs_browser
 from support.sampling import scale_count
 from support.specifications import next_states
@@ -69,7 +70,7 @@ def test_objects_have_a_valid_order_exactly_if_they_hold(name: str, level: str) 
         [result] = check(history, specification, level=level)
         order = orders.find_order(history, [result], Limits())
         assert (order is not None) == (result.verdict is Verdict.HOLDS), seed
-        if order and not result.warnings:
+        if order and not is_reinterpreted(result):
             check_order(history, specification, order)
 
 
@@ -146,15 +147,14 @@ def test_a_long_history_says_how_much_is_drawn(monkeypatch: pytest.MonkeyPatch) 
     assert "Only 2 of 3 calls are drawn" in verify(CORRECT).to_html()
 
 
-def test_a_violation_has_folded_levels_and_no_warning_of_what_was_not_tested() -> None:
+def test_a_violation_has_folded_levels_and_no_row_on_what_was_not_tested() -> None:
     calls = [call("a", "write", 1, 1, 2), call("a", "write", 2, 3, 4), call("a", "read", 1, 5, 6)]
     assert re.search(
         r'<details><summary>Each level[^<]*</summary><div class="wide"><svg', verify(calls).to_html()
     )
-    result, warning = verify(calls, consistency=["read-your-writes"]), "only one process"
-    assert warning not in str(result) + result.to_html()
-    assert warning in str(result.to_json()["warnings"])
-    assert warning in str(list(result.lines(verbose=True)))
+    result, row = verify(calls, consistency=["read-your-writes"]), "only one process"
+    assert row not in str(result) + result.to_html()
+    assert row in str(verify(calls[:1] + calls[2:], consistency=["read-your-writes"]))
 
 
 def test_a_report_says_that_it_takes_a_result_for_nil() -> None:

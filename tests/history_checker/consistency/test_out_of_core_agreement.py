@@ -32,8 +32,6 @@ def summarise(result: Verification) -> tuple[Any, ...]:
     left_out = sorted((str(one), one.may_hide_violation) for one in kept)
     has_anomaly = any(one.anomalies or one.question for one in result.level_results)
     account = replace(account, guesses=(), left_out=(), untested=() if has_anomaly else account.untested)
-    # partitions warn of the same things, but each with its own examples
-    account = replace(account, warnings=("some",) if account.warnings and not has_anomaly else ())
     levels = result.requested_levels, result.remarks
     return result.verdict, result.datatype, levels, set(result.account.guesses), left_out, account
 

@@ -159,11 +159,12 @@ def test_an_ack_that_returns_false_is_not_confirmed(reply: object, verdict: Verd
     assert verify(builder.build(), consistency=["durable-acks"]).verdict is verdict
 
 
-def test_a_pass_that_spare_acks_may_explain_has_a_warning() -> None:
+def test_a_pass_that_spare_acks_may_explain_is_undecided() -> None:
     sent = "enqueue:a enqueue:b dequeue:a dequeue:b"
     result = verify(build(f"{sent} nack: ack:? dequeue:a ack: dequeue:a ack: dequeue:"))
-    assert result.verdict is HOLDS
-    assert "the loss of up to 1 message would not show" in str(result)
+    assert result.verdict is Verdict.UNDECIDED
+    assert "the loss of up to 1 message would not show" in result.sentence()
+    assert verify(result.history, accept="spare-acks")
     assert verify(build(f"{sent} nack: ack: dequeue:a ack: dequeue:"), strict=True)
 
 

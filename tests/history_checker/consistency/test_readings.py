@@ -37,7 +37,7 @@ def follow_advice(path, *options):
     run = partial(dscheck, "verify", path, *options)
     first = run()
     assert first.exit_code == 3, first.output
-    advice = dict.fromkeys(re.findall(r"use (--(?!allow)[a-z-]+ (?:'[^']*'|[^\s;]+))", first.output))
+    advice = dict.fromkeys(re.findall(r"use (--(?!accept)[a-z-]+ (?:'[^']*'|[^\s;]+))", first.output))
     return [run(*shlex.split(option)).exit_code for option in advice]
 
 

@@ -30,5 +30,6 @@ def test_the_argument_of_a_lock_may_be_its_owner(tmp_path, rows, verdict):
 def test_unchecked_results_of_a_counter_qualify_a_pass(tmp_path, update):
     total = 2 * int(update.split(",")[1] or 1)
     path = save(tmp_path, f"1,{update}", f"2,{update}", f"1,read,,{total}")
-    assert verify(path).verdict is Verdict.HOLDS
+    assert verify(path).verdict is (Verdict.HOLDS if update == "inc,,0" else Verdict.UNDECIDED)
+    assert verify(path, accept="echoed-amounts")
     assert verify(path, strict=True).verdict is Verdict.UNDECIDED

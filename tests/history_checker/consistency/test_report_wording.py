@@ -55,15 +55,15 @@ def test_a_renaming_is_printed_as_its_option_takes_it(
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(("read", "verdict"), [("a", Verdict.UNDECIDED), ("b", Verdict.VIOLATED)])
-def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str, verdict: Verdict) -> None:
+def test_acceptance_is_not_offered_for_a_violation(tmp_path: Path, read: str, verdict: Verdict) -> None:
     history = verify(write_history(tmp_path, ("put", "a", None), ("get", None, read))).history
-    result = verify(replace(history, account=Account(untested=(Doubt("no fault struck"),))))
+    result = verify(replace(history, account=Account(untested=(Doubt("no fault struck", name="no-fault"),))))
     assert result.verdict is verdict
     assert "no fault struck" in render_junit(result)
     for text in (str(result), result.to_html()):
         assert ("no fault struck" in text) is (verdict is Verdict.UNDECIDED)
     for text in (str(result), result.to_html(), render_junit(result)):
-        assert ("allow_vacuous=True" in text) is (verdict is Verdict.UNDECIDED)
+        assert ("to accept such a run anyway" in text) is (verdict is Verdict.UNDECIDED)
 
 
 @pytest.mark.sampled(3)

@@ -22,6 +22,7 @@ from history_checker.isolation import generators
 from history_checker.isolation.lists import generate_list_history
 from history_checker.linearizability.menus import MENUS, OPTIONS
 from history_checker.linearizability.small import build_history, generate_history, with_info
+from history_checker.rows import is_reinterpreted
 from support.sampling import scale_count
 
 
@@ -46,7 +47,7 @@ def test_states_and_lines_of_objects(name: str) -> None:
     for seed in range(scale_count(600)):
         history = generate_history(with_info(MENUS[name]), 6, Random(seed))
         [result] = check(history, specification)
-        if not result.anomalies or result.warnings:  # with a warning, the results were read in another way
+        if not result.anomalies or is_reinterpreted(result):
             continue
         witness = result.anomalies[0].witness
         check_lines(history, witness)

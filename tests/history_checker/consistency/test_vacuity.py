@@ -12,6 +12,7 @@ from dscheck.common.account import Account, Doubt
 from dscheck.histories.writing import write
 from dscheck.specifications import writer
 from dscheck.specifications.specification import REFUSED
+from history_checker.rows import list_left_out
 from support.command import dscheck
 
 
@@ -144,13 +145,13 @@ def test_a_history_that_passes_without_its_writes_tests_nothing(operations, tmp_
     )
 
 
-def test_convergence_warns_of_keys_that_were_not_read(tmp_path):
+def test_convergence_lists_keys_that_were_not_read(tmp_path):
     operations = [op("add", 1) | {"key": key} for key in "xy"] + [op("read", None, 1) | {"key": "x"}]
     result = verify(save_history(tmp_path, operations), consistency=["convergent"])
     assert result
-    assert result.warnings == (
-        "convergent was not tested on 1 key that no client read after a write, such as y",
-    )
+    assert list_left_out(result) == [
+        "1 key (no client read after a write, so convergent was not tested there, as on y)"
+    ]
 
 
 @pytest.mark.parametrize(("function", "verdict"), [("book", Verdict.HOLDS), ("note", Verdict.UNDECIDED)])

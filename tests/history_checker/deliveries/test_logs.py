@@ -16,6 +16,7 @@ from dscheck.histories.reading import read
 from dscheck.specifications.catalogue import by_name
 from history_checker.brute.orders import is_linearizable
 from history_checker.linearizability.small import generate_history, with_info
+from history_checker.rows import join_rows
 from support.sampling import scale_count
 
 MENU: list[tuple[str, Any, Any]] = [
@@ -203,8 +204,8 @@ def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     assert verify(result.history, consistency=["at-most-once", "in-order"])
     assert verify(build_sequential(*SENT)).verdict is Verdict.UNDECIDED
     assert verify(build_sequential(*SENT), consistency=["in-order"])
-    assert "sent b to offset 1" in verify(result.history, consistency=["at-most-once"]).warnings[0]
-    assert "no message was received" in verify(build_sequential(*SENT)).warnings[0]
+    assert "sent b to offset 1" in join_rows(verify(result.history, consistency=["at-most-once"]))
+    assert "no message was received" in verify(build_sequential(*SENT)).sentence()
 
 
 @pytest.mark.sampled(6)

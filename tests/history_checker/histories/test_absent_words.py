@@ -140,12 +140,12 @@ def test_a_violation_that_nil_does_not_explain_stands(calls, tmp_path):
         (list_calls("nil"), "fail", "only be declared absent"),
     ],
 )
-def test_a_declaration_without_effect_gets_a_warning(calls, meaning, reason, tmp_path):
+def test_a_declaration_without_effect_is_listed(calls, meaning, reason, tmp_path):
     assert reason in " ".join(str(verify(save(tmp_path, calls), outcomes={"nil": meaning})).split())
 
 
 @pytest.mark.slow
-def test_a_pattern_for_statuses_warns_of_no_value(tmp_path):
+def test_a_pattern_for_statuses_lists_no_value(tmp_path):
     path = tmp_path / "calls.csv"
     path.write_text(
         "client,op,value,status,start,end\n1,write,5a,200,1,2\n1,read,5a,200,3,4\n1,write,b,503,5,6\n"

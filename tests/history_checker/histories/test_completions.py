@@ -12,6 +12,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import format_edn
 from dscheck.histories.history import OUTCOMES, History
 from dscheck.histories.python_objects import to_history
+from history_checker.rows import join_rows
 
 READ, WRITE = ("r", "x", 1), ("w", "x", 2)
 INVOKED = [("r", "x", None), WRITE]
@@ -73,7 +74,7 @@ def test_an_aborted_transaction_may_stop_early(source: str, tmp_path: Path) -> N
 def test_a_completion_may_add_steps(source: str, tmp_path: Path) -> None:
     history = pair(source, tmp_path, INVOKED, completed := (READ, ("w", "y", 1), WRITE))
     assert history.operation(0).micro == completed
-    assert source in ("builder", "mapping") or "more steps" in str(history.hints["warnings"])
+    assert source in ("builder", "mapping") or "more steps" in join_rows(history)
 
 
 @pytest.mark.parametrize(("count", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.UNDECIDED)])

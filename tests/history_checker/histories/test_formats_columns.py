@@ -10,6 +10,7 @@ import pytest
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History, Operation
 from dscheck.histories.reading import read
+from history_checker.rows import list_left_out
 
 
 def read_table(folder: Path, text: str, name: str = "run.csv", columns: str | None = None) -> History:
@@ -276,19 +277,19 @@ def test_unused_columns_are_reported(tmp_path: Path) -> None:
         "unit of start and end=ns (override with columns)",
         "left out": "columns color, region (not used)",
     }
-    assert history.hints["warnings"] == ["left out: columns color, region (not used)"]
+    assert list_left_out(history) == ["columns color, region (not used)"]
     mapped = read_table(tmp_path, "process,client,op,start,end\n1,2,read,1,2\n", columns="process=client")
-    assert mapped.hints["warnings"] == ["left out: column process (not used)"]
-    assert "warnings" not in read_table(tmp_path, "client,op,value,start,end\n1,write,5,1,2\n").hints
+    assert list_left_out(mapped) == ["column process (not used)"]
+    assert not list_left_out(read_table(tmp_path, "client,op,value,start,end\n1,write,5,1,2\n"))
 
 
 def test_missing_times_are_reported(tmp_path: Path) -> None:
-    assert read_table(tmp_path, "process,op\n1,read\n").hints["warnings"] == [
-        "the table has no times, so only the order of rows within each process is used"
-    ]
-    assert read_table(tmp_path, "op,value\nread,1\n").hints["warnings"] == [
-        "the table has neither times nor processes"
-    ]
+    assert read_table(tmp_path, "process,op\n1,read\n").account.assumptions == (
+        "the table has no times, so only the order of rows within each process is used",
+    )
+    assert read_table(tmp_path, "op,value\nread,1\n").account.assumptions == (
+        "the table has neither times nor processes",
+    )
 
 
 def test_native_field_names_work_as_headers(tmp_path: Path) -> None:

@@ -12,6 +12,7 @@ from dscheck.consistency.verify import verify
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
+from history_checker.rows import join_rows, list_left_out
 
 
 def read_text(folder: Path, text: str) -> History:
@@ -99,7 +100,7 @@ def test_completion_only_transactions_have_no_real_time_order(tmp_path: Path) ->
      {:process 2, :type :ok, :f :txn, :value [[:r :x [1 2]]]}]"""
     history = read_text(tmp_path, text)
     assert not history.ordered_in_time
-    assert "no invocation was recorded" in history.hints["warnings"][0]
+    assert "no invocation was recorded" in join_rows(history)
     assert verify(history, consistency=["read-committed"]).verdict is Verdict.VIOLATED
     mixed = text[1:-1] + "\n{:type :invoke, :process 0, :f :txn, :value [[:append :x 3]]}"
     assert read_text(tmp_path, mixed).metadata.is_excerpt
@@ -131,7 +132,9 @@ LINE = "{{:type :{}, :f :read, :process {}, :value nil, :index {}}}\n"
 def test_indices_may_be_per_process(tmp_path: Path) -> None:
     lines = [("invoke", 1, 1), ("ok", 1, 2), ("invoke", 2, 1), ("invoke", 1, 3), ("ok", 2, 2), ("ok", 1, 4)]
     history = read_text(tmp_path, "".join(LINE.format(*line) for line in lines))
-    assert history.hints["warnings"] == ["each process numbers its own events: the order of the lines counts"]
+    assert history.account.assumptions == (
+        "each process numbers its own events: the order of the lines counts",
+    )
     assert history.invoked.tolist() == [0, 2, 3]
     for wrong in ([("invoke", 1, 1), ("invoke", 2, 3), ("ok", 1, 2)], [*lines[:4], ("ok", 2, 1)]):
         with pytest.raises(
@@ -152,8 +155,7 @@ def test_unrelated_files_in_a_folder_are_skipped(tmp_path: Path) -> None:
     (tmp_path / "run.jsonl").write_text('{"process":0,"f":"read","call":1,"return":2}\n')
     (tmp_path / "run.debug").write_text("[DEBUG] client 0 started\n")
     (tmp_path / "run.error").write_text("")
-    warning = "left out: 2 files (in the folder: run.debug, run.error)"
-    assert read(tmp_path).hints["warnings"] == [warning]
+    assert "2 files (in the folder: run.debug, run.error)" in list_left_out(read(tmp_path))
     (tmp_path / "also.jsonl").write_text("damaged")
     with pytest.raises(HistoryError, match=r"also\.jsonl"):
         read(tmp_path)
@@ -193,4 +195,4 @@ def test_jepsen_store_folder_uses_history_edn(tmp_path: Path) -> None:
     (tmp_path / "results.edn").write_text("{:valid? true}")
     history = read(tmp_path)
     assert (history.format, len(history)) == ("jepsen-edn", 1)
-    assert history.hints["warnings"] == ["left out: 2 files (in the folder: history.txt, results.edn)"]
+    assert list_left_out(history) == ["2 files (in the folder: history.txt, results.edn)"]

@@ -253,7 +253,6 @@ def test_a_copy_keeps_the_conventions(save, tmp_path, row):
     write(read(save(table(row))), tmp_path / "copy.jsonl")
     copy = verify(tmp_path / "copy.jsonl")
     assert copy.verdict is verify(save(table(row))).verdict is not Verdict.HOLDS
-    assert not any("unknown datatype" in warning for warning in copy.warnings)
 
 
 def test_the_owner_of_a_lock_is_no_fencing_token(save):

@@ -6,12 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
+from dscheck import verify
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.native.header import DATATYPES
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
-from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS
+from history_checker.rows import list_left_out
 
 LINE = '{"process":0,"f":"write","argument":1,"call":1,"return":4}\n'
 
@@ -54,22 +53,26 @@ def test_process_must_be_a_number_or_a_string(process: str, tmp_path: Path) -> N
         assert len(read_jsonl(tmp_path, LINE.replace('"process":0', f'"process":{valid}'))) == 1
 
 
-def test_header_datatypes_match_the_catalogue() -> None:
-    assert sorted(DATATYPES) == sorted({*SPECIFICATIONS, *ALIASES, *TRANSACTIONS})
+def test_an_unknown_datatype_needs_a_model(tmp_path: Path) -> None:
+    history = read_jsonl(tmp_path, '{"dscheck":1,"datatype":"regster"}\n' + LINE)
+    with pytest.raises(
+        HistoryError, match=r"unknown datatype 'regster' in the header.*did you mean register"
+    ):
+        verify(history)
+    assert verify(history, model="register").datatype == "register"
+    with pytest.raises(HistoryError, match="the built-in ones are register, cas-register"):
+        verify(read_jsonl(tmp_path, '{"dscheck":1,"hints":{"datatype":"xyz"}}\n' + LINE))
 
 
-def test_unknown_datatype_and_misspelt_hint_give_warnings(tmp_path: Path) -> None:
-    warning = read_jsonl(tmp_path, '{"dscheck":1,"datatype":"quue"}\n' + LINE).hints["warnings"]
-    unknown = 'ignoring the unknown datatype "quue" in the header'
-    assert warning == [f"{unknown}: did you mean queue?"]
-    (warning,) = read_jsonl(tmp_path, '{"dscheck":1,"datatype":"xyz"}\n' + LINE).hints["warnings"]
-    assert "the built-in ones are register, cas-register" in warning
-    (warning,) = read_jsonl(tmp_path, '{"dscheck":1,"hints":{"partail":true}}\n' + LINE).hints["warnings"]
-    assert warning == "ignoring the unknown hint 'partail': did you mean partial?"
-    assert (
-        "warnings"
-        not in read_jsonl(tmp_path, '{"dscheck":1,"datatype":"queue","hints":{"of":1}}\n' + LINE).hints
-    )
+@pytest.mark.parametrize("name", ["partail", "whole_final_read", "WHOLE_FINAL_READS", "oneNode"])
+def test_a_misspelt_hint_is_an_error(name: str, tmp_path: Path) -> None:
+    with pytest.raises(HistoryError, match=rf"unknown hint '{name}'.*did you mean"):
+        read_jsonl(tmp_path, f'{{"dscheck":1,"hints":{{"{name}":true}}}}\n' + LINE)
+
+
+def test_other_hints_are_listed_unless_they_are_marked_as_the_users(tmp_path: Path) -> None:
+    history = read_jsonl(tmp_path, '{"dscheck":1,"hints":{"of":1,"x-date":2,"warnings":["old"]}}\n' + LINE)
+    assert list_left_out(history) == ["hints of, warnings (not used)"]
 
 
 @pytest.mark.parametrize(

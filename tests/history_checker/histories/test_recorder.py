@@ -15,6 +15,7 @@ import pytest
 
 from dscheck import DscheckError, Recorder, Verdict, read, verify
 from dscheck.histories.history import History
+from history_checker.rows import join_rows, list_left_out
 
 
 def rows(history: History) -> list[tuple[Any, ...]]:
@@ -186,9 +187,7 @@ def test_killed_process_leaves_a_valid_history(last: str, tmp_path: Path) -> Non
     path.write_bytes(path.read_bytes()[:-9])
     history = read(path)
     assert len(history) == 1
-    assert history.hints["warnings"] == [
-        "left out: 1 line (the last one is incomplete: the recorder was killed)"
-    ]
+    assert list_left_out(history) == ["1 line (the last one is incomplete: the recorder was killed)"]
 
 
 FULL = """
@@ -291,7 +290,7 @@ with Recorder(sys.argv[1]) as recorder, recorder.call("write", sys.argv[1]):
     paths[1].write_text(paths[1].read_text().replace('"clock": "', '"clock": "another '))
     separate_clocks = verify([*paths, recorder.path])
     assert not separate_clocks.history.ordered_in_time
-    assert "the files were recorded with separate clocks" in separate_clocks.history.hints["warnings"][0]
+    assert "the files were recorded with separate clocks" in join_rows(separate_clocks)
     assert verify(read([*paths, recorder.path], order="time")).verdict is Verdict.VIOLATED
 
 

@@ -11,6 +11,7 @@ import pytest
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
+from history_checker.rows import join_rows
 
 KINDS = {int: "intValue", str: "stringValue", bool: "boolValue"}
 
@@ -83,13 +84,13 @@ def test_span_without_a_result_or_with_an_error_is_indeterminate(tmp_path: Path)
         span("c", "", (4, 5), code=2, **PUT),
     )
     assert [history.operation(row).outcome for row in range(3)] == ["ok", "info", "info"]
-    assert any("1 outcome (get without a result" in warning for warning in history.hints["warnings"])
+    assert "1 outcome (get without a result" in join_rows(history)
 
 
-def test_spans_of_several_hosts_warn_about_clocks(tmp_path: Path) -> None:
+def test_spans_of_several_hosts_assume_one_clock(tmp_path: Path) -> None:
     export(tmp_path, span("a", "", (0, 1), **PUT))
     history = export(tmp_path, span("b", "", (2, 3), **PUT), host="h2")
-    assert history.hints["warnings"][-1] == "times of 2 hosts are compared as if they had one clock"
+    assert history.account.assumptions[-1] == "times of 2 hosts are compared as if they had one clock"
 
 
 def test_columns_option_maps_custom_attributes(tmp_path: Path) -> None:

@@ -17,6 +17,7 @@ from dscheck import verify
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History, Operation
 from dscheck.histories.reading import read
+from history_checker.rows import join_rows, list_left_out
 
 HEADERS = ("client_id", "op", "key", "val", "start_ns", "end_ns", "status")
 ROWS: list[tuple[Any, ...]] = [
@@ -135,13 +136,13 @@ def test_a_call_and_its_return_are_joined_by_an_id(tmp_path: Path) -> None:
             ("r1", "put", "ok", "x", 1, None, 0, 2),
             ("r2", "get", "ok", "x", None, 1, 1, 3),
         ]
-        assert "warnings" not in history.hints
+        assert history.account.left_out + history.account.assumptions == ()
     unlabelled = [
         {name: cell for name, cell in line.items() if name != "event"} for line in (CALL, OTHER, RETURN)
     ]
     history = read_json_rows(tmp_path, *unlabelled)
     assert [op.outcome for op in rows(history)] == ["ok", "info"]
-    assert "the first row with each id is taken as the call" in history.hints["warnings"][0]
+    assert "the first row with each id is taken as the call" in join_rows(history)
 
 
 def test_timeout_on_the_return_row_is_indeterminate(tmp_path: Path) -> None:
@@ -213,8 +214,8 @@ def test_truncated_last_row_needs_the_option(tmp_path: Path) -> None:
 def test_database_table_is_detected_or_named(tmp_path: Path) -> None:
     path = tmp_path / "run"
     write_sqlite(path)
-    assert read(path).hints["warnings"] == ["left out: table users (not used)"]
-    assert "warnings" not in read(path, table="requests").hints
+    assert list_left_out(read(path)) == ["table users (not used)"]
+    assert all(omission.ignored for omission in read(path, table="requests").account.left_out)
     with pytest.raises(HistoryError, match="no table 'orders'; the tables are requests, users"):
         read(path, table="orders")
     with closing(sqlite3.connect(path)) as database:
@@ -245,7 +246,7 @@ def test_read_without_a_result_is_indeterminate(tmp_path: Path) -> None:
     no_result = {"client": 1, "op": "get", "key": "x", "start": 3, "end": 4}
     history = read_json_rows(tmp_path, write, no_result, {**no_result, "value": None, "start": 5, "end": 6})
     assert [op.outcome for op in rows(history)] == ["ok", "info", "ok"]
-    assert history.hints["warnings"] == ["left out: 1 outcome (get without a result: counted as unknown)"]
+    assert list_left_out(history) == ["1 outcome (get without a result: counted as unknown)"]
     history = read_json_rows(tmp_path, {**no_result, "arg": None}, {**no_result, "op": "put", "arg": 1})
     assert [op.outcome for op in rows(history)] == ["info", "ok"], "no column has results"
 
@@ -264,7 +265,7 @@ def test_other_log_lines_are_skipped(tmp_path: Path) -> None:
     history = read_json_rows(tmp_path, other, CALL, other, RETURN)
     assert [(op.function, op.outcome) for op in rows(history)] == [("put", "ok")]
     assert history.line.tolist() == [2]
-    assert "left out: 2 rows (without an operation)" in history.hints["warnings"]
+    assert "2 rows (without an operation)" in list_left_out(history)
 
 
 def test_rounded_durations_are_widened(tmp_path: Path) -> None:
@@ -347,11 +348,11 @@ def test_error_makes_the_outcome_indeterminate(tmp_path: Path) -> None:
     assert outcomes == ["ok", "ok", "ok", "info", "info", "info", "fail", "info"]
 
 
-def test_mixing_null_and_empty_strings_gives_a_warning(tmp_path: Path) -> None:
+def test_mixing_null_and_empty_strings_is_listed(tmp_path: Path) -> None:
     line = {"client": 1, "op": "put", "key": "x", "value": ""}
-    warning = "both null and the empty string are read as nil"
-    assert warning not in read_json_rows(tmp_path, line, {**line, "value": "a"}).hints["warnings"]
-    assert warning in read_json_rows(tmp_path, line, {**line, "op": "get", "value": None}).hints["warnings"]
+    row = "both null and the empty string are read as nil"
+    assert row not in read_json_rows(tmp_path, line, {**line, "value": "a"}).account.assumptions
+    assert row in read_json_rows(tmp_path, line, {**line, "op": "get", "value": None}).account.assumptions
 
 
 def test_lines_with_separators_are_a_table_if_their_columns_are_named(tmp_path: Path) -> None:
@@ -394,7 +395,7 @@ def test_transaction_read_without_a_result_is_omitted(tmp_path: Path) -> None:
         tmp_path, write, {"txn": 1, "op": "r", "key": "y", "result": 2}, {"txn": 1, "op": "r", "key": "z"}
     )
     assert rows(history)[0].micro == (("w", "x", 1), ("r", "y", 2))
-    assert "1 outcome (read without a result" in history.hints["warnings"][-1]
+    assert "1 outcome (read without a result" in join_rows(history)
 
 
 def test_types_below_the_header_of_duckdb_are_no_row(tmp_path):

@@ -115,7 +115,7 @@ def test_ambiguous_writer_leaves_the_level_undecided() -> None:
     history = overlapping(["x+1"], ["x+1"], ["x=[1]"])
     (result,) = check(history, ["serializable"])
     assert result.verdict is Verdict.UNDECIDED
-    assert "written more than once" in result.warnings[0]
+    assert "written more than once" in result.undecided_reason
 
 
 def test_strict_levels_need_a_real_time_order() -> None:

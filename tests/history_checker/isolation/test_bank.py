@@ -121,7 +121,7 @@ def test_totals_of_different_accounts_are_not_compared() -> None:
     builder.respond(builder.invoke(0, "transfer", {"from": "a", "to": "b", "amount": 1}))
     (result,) = check(builder.build(), ["constant-total"])
     assert result.verdict is Verdict.UNDECIDED
-    assert result.warnings
+    assert "totals cannot be compared" in result.undecided_reason
 
 
 def build_keyed_bank(*steps: tuple[str, str | None, Any, Any]) -> History:

@@ -81,7 +81,7 @@ def test_elements_of_one_set_read_are_unordered(seen: int) -> None:
 def test_garbage_read_is_found_after_an_own_write(micro: list[tuple[str, str, Any]]) -> None:
     history = build_overlapping(micro)
     assert list_anomaly_names(history, "read-uncommitted") == ["garbage read"]
-    assert "nothing was read" not in str(check(history, ["read-uncommitted"])[0].warnings)
+    assert not check(history, ["read-uncommitted"])[0].vacuous
 
 
 def test_garbage_read_of_a_set_names_the_element() -> None:

@@ -17,6 +17,7 @@ from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, History
 from history_checker.brute.isolation import find_satisfied_levels
 from history_checker.isolation.generators import Micro, generate_history, interleave
+from history_checker.rows import list_left_out
 from support.sampling import scale_count
 
 
@@ -97,7 +98,7 @@ def test_unknown_matches_leave_only_levels_about_predicates_undecided() -> None:
     history = build_concurrent([("scan", "v > 3", {}), ("w", "b", 1)], [("w", "a", 1)], [("w", "a", 2)])
     results = {result.level: result for result in check(history)}
     assert results["serializable"].verdict is results["causal"].verdict is Verdict.UNDECIDED
-    assert "unknown whether a predicate matches" in results["serializable"].warnings[0]
+    assert "unknown whether a predicate matches" in results["serializable"].undecided_reason
     assert results["repeatable-read"].verdict is Verdict.HOLDS
 
 
@@ -127,4 +128,4 @@ def test_empty_scan_is_checked() -> None:
         builder.respond(builder.invoke(0, "txn", micro=micro), micro=micro)
     results = check(builder.build())
     assert Verdict.VIOLATED in {result.verdict for result in results}
-    assert "no read of a single key was checked; only predicate reads, if any, were" in results[-1].warnings
+    assert "reads of single keys (there are none)" in list_left_out(results[-1])

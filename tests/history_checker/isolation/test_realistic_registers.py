@@ -45,7 +45,7 @@ def build_partial_history() -> History:
 def test_unknown_value_in_a_partial_history_leaves_levels_undecided() -> None:
     result = unordered.check_levels(build_partial_history(), ["serializable"])[0]
     assert result.verdict is Verdict.UNDECIDED
-    assert "outside" in result.warnings[0]
+    assert "outside" in result.undecided_reason
 
 
 def generate_serial_execution(rng: Random, count: int) -> list[tuple[int, list[tuple[str, object, object]]]]:

@@ -91,7 +91,7 @@ def test_indeterminate_write_leaves_the_level_undecided() -> None:
     builder.respond(builder.invoke(1, "txn", micro=[("r", "x", 1)]), stamps=(5, 6))
     (result,) = timestamps.check_levels(builder.build(), ["timestamped-snapshot-isolation"])
     assert result.verdict is Verdict.UNDECIDED
-    assert "without timestamps" in result.warnings[0]
+    assert "without timestamps" in result.undecided_reason
 
 
 def test_a_history_without_timestamps_is_refused() -> None:
@@ -146,7 +146,7 @@ def test_equal_timestamps_leave_the_level_undecided() -> None:
     history = build_timestamped((0, [("r", "x", None)], (1, 3)), (1, [("w", "x", 3)], (2, 3)))
     [result] = check(history, ["timestamped-serializable"])
     assert (result.verdict, result.anomalies) == (Verdict.UNDECIDED, ())
-    assert "have equal timestamps" in result.warnings[0]
+    assert "have equal timestamps" in result.undecided_reason
 
 
 @pytest.mark.parametrize(("read", "verdict"), [((7, 1), Verdict.HOLDS), ((1,), Verdict.VIOLATED)])

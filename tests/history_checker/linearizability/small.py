@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import product
 from random import Random
@@ -13,6 +13,7 @@ import numpy as np
 from dscheck.common.verdict import Verdict
 from dscheck.histories.history import INFO, NEVER, OK, History
 from dscheck.histories.values import NIL, Values
+from history_checker.rows import is_reinterpreted
 
 Choice = tuple[str, Any, Any, int]
 """Function, argument, result, outcome."""
@@ -54,13 +55,13 @@ def drop_uninformative_results(history: History) -> History:
     return replace(history, result=result)
 
 
-def matches_oracle(verdict: Verdict, warnings: Iterable[str], expected: bool) -> bool:
+def matches_oracle(result: Any, expected: bool) -> bool:
     """Whether a verdict matches brute force, which takes results at face value.
 
-    The checker may instead hold under another reading of the results, if it warns of that.
+    The checker may instead hold under another reading of the results, if its account says so.
     """
-    is_reinterpreted = any("not checked" in text or "are read as" in text for text in warnings)
-    return (verdict is Verdict.HOLDS) is expected or (verdict is Verdict.HOLDS and is_reinterpreted)
+    holds = result.verdict is Verdict.HOLDS
+    return holds is expected or (holds and is_reinterpreted(result))
 
 
 def enumerate_overlaps(outcomes: Sequence[int]) -> Iterator[tuple[list[int], list[int]]]:

@@ -48,16 +48,14 @@ def test_all_levels_agree_with_brute_force_on_several_keys(name: str) -> None:
         interpreted = drop_uninformative_results(history)
         per_key = [restrict_to(interpreted, interpreted.key == key) for key in keys]
         [result] = check(history, spec)
-        assert matches_oracle(
-            result.verdict, result.warnings, all(is_linearizable(part, spec) for part in per_key)
-        )
+        assert matches_oracle(result, all(is_linearizable(part, spec) for part in per_key))
         [result] = check(history, spec, level="coherent")
         coherent = all(is_sequentially_consistent(part, spec) for part in per_key)
-        assert matches_oracle(result.verdict, result.warnings, coherent)
+        assert matches_oracle(result, coherent)
         [result] = check(history, spec, level="sequentially-consistent")
         together = Product(spec, tuple(history.values.value(key) for key in keys))
         expected = is_sequentially_consistent(with_keys_in_arguments(interpreted), together)
-        assert matches_oracle(result.verdict, result.warnings, expected)
+        assert matches_oracle(result, expected)
 
 
 class Product(Specification):
@@ -297,12 +295,11 @@ def test_handles_many_indeterminate_operations() -> None:
     assert result.verdict is Verdict.HOLDS
 
 
-def test_warns_if_no_result_could_be_wrong() -> None:
+def test_is_vacuous_if_no_result_could_be_wrong() -> None:
     [result] = check(build_history([("write", 1, None, 0)], [0], [1], [0]))
-    assert "could violate the specification" in result.warnings[0]
+    assert "could violate the specification" in result.untested_reason
     locked: list[Choice] = [("acquire", None, None, 0), ("release", None, None, 0)]
     [result] = check(build_history(locked, [0, 2], [1, 3], [0, 0]))
-    assert not result.warnings
     assert not result.vacuous
 
 

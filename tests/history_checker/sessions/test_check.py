@@ -1,4 +1,4 @@
-"""The interface of the session checker: level names, bounds, presets, warnings and limits."""
+"""The interface of the session checker: level names, bounds, presets, rows and limits."""
 
 from __future__ import annotations
 
@@ -116,11 +116,11 @@ def test_unread_indeterminate_writes_are_omitted() -> None:
     assert seen.verdict is Verdict.VIOLATED
 
 
-def test_empty_and_read_only_histories_warn() -> None:
+def test_empty_and_read_only_histories_are_vacuous() -> None:
     for history in (one_by_one([]), one_by_one([read(0, None)]), one_by_one([write(0, 1)])):
         for result in check(history):
             assert result.verdict is not Verdict.VIOLATED
-            assert result.warnings
+            assert result.vacuous or result.verdict is Verdict.UNDECIDED
 
 
 def test_rejects_operations_of_other_data_types() -> None:
@@ -223,11 +223,10 @@ def test_rejects_invalid_bounds(name: str) -> None:
 
 
 @pytest.mark.slow
-def test_violation_has_no_vacuity_warning() -> None:
+def test_a_violation_is_not_vacuous() -> None:
     reads = (Op(0, "read", None, 7, 0, 1), Op(1, "read", None, 8, 2, 3))
     failed = (Op(0, "write", 2, None, 0, 1, outcome=FAIL), Op(0, "read", None, 2, 2, 3))
     nothing = Op(2, "read", None, None, 4, 5)
     histories = (build_history(*steps) for steps in (reads, (*reads, nothing), failed))
     for result in (result for history in histories for result in check(history)):
-        assert not [text for text in result.warnings if "no violation was possible" in text]
         assert result.verdict is not Verdict.VIOLATED or not result.vacuous

@@ -10,6 +10,7 @@ from dscheck import Verdict
 from dscheck.consistency.sessions.registers.check import check
 from dscheck.histories.history import History
 from history_checker.brute.sessions import ORACLES, holds
+from history_checker.rows import list_left_out
 from history_checker.sessions.generators import all_sessions, sessions
 from support.sampling import scale_count, subsample
 
@@ -19,8 +20,8 @@ NAMES = tuple(ORACLES)
 def assert_matches_oracle(history: History, *, allow_undecided: bool = False) -> None:
     for result in check(history, NAMES):
         holds_by_oracle = holds(history, result.level)
-        is_contradictory = any("contradictory version order" in text for text in result.warnings)
-        has_thin_air = any("a value that was never written" in text for text in result.warnings)
+        is_contradictory = any("contradictory version order" in text for text in list_left_out(result))
+        has_thin_air = any("a value that was never written" in text for text in list_left_out(result))
         if result.verdict is Verdict.UNDECIDED and (allow_undecided or is_contradictory or has_thin_air):
             continue
         operations = [history.operation(row) for row in range(len(history))]

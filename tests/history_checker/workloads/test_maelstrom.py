@@ -6,6 +6,7 @@ import pytest
 
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
+from history_checker.rows import join_rows
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 
@@ -79,7 +80,7 @@ def test_only_a_known_run_may_have_an_incomplete_final_read(tmp_path):
     operations = add(0, "broadcast"), read(1, "[]"), read(2, "[0]")
     result = verify(save(tmp_path / "broadcast" / "20240101T000000.000Z", *operations))
     assert result.verdict is HOLDS
-    assert 'consistency=["convergent"]' in result.warnings[0]
+    assert 'consistency=["convergent"]' in join_rows(result)
     assert verify(save(tmp_path / "bare", *operations)).weakest_violated == ("convergent",)
 
 

@@ -1,12 +1,10 @@
 """How a workload's rule, its stronger level, its rivals and the user's options make the verdict."""
 
 from dataclasses import replace
-from xml.etree import ElementTree
 
 import pytest
 
 from dscheck import DscheckError, Verdict, verify
-from dscheck.consistency.reports.junit import render_junit
 from dscheck.consistency.workloads import checks
 from dscheck.consistency.workloads.recognition import WORKLOADS
 from history_checker.workloads.runs import Call, list_calls, read, save, txn, under_key
@@ -50,27 +48,13 @@ def test_the_stronger_search_has_a_limit(tmp_path, monkeypatch):
     back = Call("transfer", {"from": 1, "to": 0, "amount": 2})
     file = save(tmp_path, [*list_calls("bank"), back] * 300)
     result = verify(file)
-    assert (result.verdict, result.requested_levels) == (HOLDS, ("constant-total", "non-negative-balances"))
-    assert "strict-serializable is undecided" in str(result)
+    assert (result.verdict, result.requested_levels) == (UNDECIDED, ("strict-serializable",))
+    assert 'to check only the workload\'s rule, use workload="bank"' in str(result)
+    assert verify(file, workload="bank")
+    assert verify(file, allow_vacuous=True).verdict is UNDECIDED
     assert verify(file, time=3600).sentence() == "history.edn is strict-serializable"
     limit_search(monkeypatch, after_a_pass=1)
     assert verify(file).sentence() == "history.edn is strict-serializable"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("strict", "verdict", "element"), [(False, HOLDS, "skipped"), (True, UNDECIDED, "error")]
-)
-def test_a_level_that_was_given_up_is_in_every_output(tmp_path, monkeypatch, strict, verdict, element):
-    limit_search(monkeypatch, after_a_pass=1e-9)
-    back = Call("transfer", {"from": 1, "to": 0, "amount": 2})
-    result = verify(save(tmp_path, [*list_calls("bank"), back] * 300), strict=strict)
-    assert result.verdict is verdict
-    assert "(strict-serializable was given up)" in result.sentence()
-    assert "(strict-serializable was given up)" in result.to_html(timeline=False)
-    assert result.to_json()["given_up"] == ["strict-serializable"]
-    suite = ElementTree.fromstring(render_junit(result))
-    assert suite.find(f"testcase[@name='strict-serializable']/{element}") is not None
 
 
 @pytest.mark.parametrize("is_independent", [False, True])
@@ -130,9 +114,9 @@ def test_a_queue_whose_only_drain_timed_out_is_undecided(tmp_path):
     assert verify(save(tmp_path, calls)).verdict is UNDECIDED
 
 
-def test_an_undecided_rule_gives_a_warning(tmp_path):
+def test_an_undecided_rule_is_listed(tmp_path):
     file = save(tmp_path, under_key(0, [Call("add", 1), read([1])]) + under_key(1, [Call("add", 1)]))
-    assert "own rule is undecided: no read began after" in str(verify(file))
+    assert "own rule (no read began after" in str(verify(file))
     assert (verify(file).verdict, verify(file, strict=True).verdict) == (HOLDS, UNDECIDED)
 
 

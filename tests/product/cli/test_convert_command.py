@@ -122,13 +122,13 @@ def test_order_time_accepts_unsorted_lines(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_warnings_of_the_reader_are_shown(tmp_path: Path) -> None:
+def test_assumptions_of_the_reader_are_shown(tmp_path: Path) -> None:
     table, target = tmp_path / "run.csv", tmp_path / "run.jsonl"
     table.write_text("client,op,value,colour\n7,write,1,red\n", "utf-8")
-    warning = "the table has no times, so only the order of rows within each process is used"
+    row = "the table has no times, so only the order of rows within each process is used"
     for arguments in (["convert", table, target], ["verify", table], ["stats", table]):
         output = dscheck(*arguments).output
-        assert output.count(warning) == 1
+        assert output.count(row) == 1
         assert "  left out  column colour (not used)" in output.splitlines()
         assert output.count("colour") == 1
     assert warning not in dscheck("verify", target).output, "the warning applies only to the table"

@@ -18,7 +18,7 @@ from click.shell_completion import CompletionItem
 
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option, request_options
-from dscheck.cli.options.histories import format_warnings, options_as_flags, reading_options
+from dscheck.cli.options.histories import options_as_flags, reading_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
@@ -133,11 +133,9 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     request = _build_request(options)
     budget = Budget(Limits(seconds=request.time))
     draft_advice = ""
-    reader_warnings: list[Line] = []
 
     def on_read(history: History) -> None:
         nonlocal draft_advice
-        reader_warnings.extend(format_warnings(history))
         if history.is_foreign and "mapping" not in request.reader_options:
             draft_advice = draft_advice or f"If the log was misread, {advise_draft()}."
 
@@ -145,7 +143,6 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
         try:
             result = _check(paths, request, on_read)
         except DscheckError as error:
-            show(reader_warnings)  # otherwise the report has them
             if draft_advice and not specification_files:
                 raise DscheckError(f"{str(error).removesuffix('.')}. {draft_advice}") from error
             raise
@@ -171,7 +168,7 @@ def _may_be_misread(result: Verification) -> bool:
 
     A doubt does not count if its remedy is a complete `--outcomes` option, which is simpler than a mapping.
     """
-    doubts = [doubt for doubt in result.account.doubts if not isinstance(doubt.remedy, StatusRemedy)]
+    doubts = [doubt for doubt in result.account.open_doubts if not isinstance(doubt.remedy, StatusRemedy)]
     is_ambiguous = bool(doubts) or any(level.question for level in result.level_results)
     return is_ambiguous and result.verdict is not Verdict.HOLDS
 

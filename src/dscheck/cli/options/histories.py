@@ -33,7 +33,6 @@ from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact
 from dscheck.common.shared_options import FORMAT, MAPPING
 from dscheck.common.text import Line
-from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption, use_draft_command
 from dscheck.histories.history import History
 from dscheck.histories.reading import FORMATS_BY_NAME, build_read_options, open_files, read
@@ -128,17 +127,10 @@ def reading_options(command: Callable[..., Any]) -> Any:
 def read_history(
     paths: Sequence[Path], *, format: str | None, format_flag: str = "--format", **options: Any
 ) -> History:
-    """Read a history from one or more files, and print the reader's warnings."""
+    """Read a history from one or more files."""
     reader_options = {name: value for name, value in options.items() if value is not None}
     with options_as_flags(format_flag):
-        history = read(paths[0] if len(paths) == 1 else list(paths), format=format, **reader_options)
-    show(format_warnings(history))
-    return history
-
-
-def format_warnings(history: History) -> list[Line]:
-    """Return the reader's warnings, except those about omitted input, which the report lists itself."""
-    return [Line("warning", f"warning: {warning}") for warning in list_other_warnings(history)]
+        return read(paths[0] if len(paths) == 1 else list(paths), format=format, **reader_options)
 
 
 def format_account(history: History) -> list[Line]:

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
@@ -27,7 +27,7 @@ from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation import counter_results
 from dscheck.consistency.interpretation.counter_results import IF_NEW_VALUE
-from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.level_result import LevelResult, with_note
 from dscheck.consistency.linearizability import initial_candidates, prelude
 from dscheck.consistency.linearizability.near_linear import counters
 from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
@@ -100,26 +100,28 @@ class CounterType(DataType):
             return UncheckedResults(IF_NEW_VALUE)
         reason = "they look like values of the counter, but not all of them fit"
         return UncheckedResults(
-            IF_NEW_VALUE, Doubt(reason, f"record null if they only acknowledge the call; {IF_NEW_VALUE}")
+            IF_NEW_VALUE,
+            Doubt(
+                reason,
+                f"record null if they only acknowledge the call; {IF_NEW_VALUE}",
+                name=name_doubt("unchecked-results", function),
+            ),
         )
 
     def recheck(
         self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
-    ) -> tuple[LevelResult, tuple[str, ...]]:
+    ) -> LevelResult:
         """Take the results for previous values, and then for revisions, until the violation is gone."""
         if not counter_results.mark_updates_with_results(history).any():
-            return result, ()
-        variants = [
-            (counter_results.treat_as_previous_values(history), "are read as the counter's previous value")
-        ]
+            return result
+        variants = [counter_results.treat_as_previous_values(history)]
         if counter_results.may_be_revisions(history):
-            without_results = counter_results.drop_update_results(history)
-            variants.append((without_results, "are not checked, as they may be revisions of the store"))
-        for variant, note in variants:
+            variants.append(counter_results.drop_update_results(history))
+        for variant in variants:
             other = run(variant)
             if other.verdict is not Verdict.VIOLATED:
-                return other, (f"the results of updates {note}",)
-        return result, (counter_results.NEW_VALUE_WARNING,)
+                return other
+        return with_note(result, counter_results.AS_NEW_VALUE)
 
 
 def _is_acknowledgement(result: object) -> bool:

@@ -45,9 +45,17 @@ class UncheckedResults(NamedTuple):
     """What the results of an update may mean, although they are read as mere acknowledgements."""
 
     note: str = ""
-    """A clause for the warning that they are not checked."""
+    """A clause for the row that says that they are not checked."""
     doubt: Doubt | None = None
     """Why they suggest a violation, if they do. The verdict is then not "holds"."""
+
+
+class Rival(NamedTuple):
+    """Another data type that the calls may belong to."""
+
+    name: str
+    reason: str
+    """Why the history does not rule it out."""
 
 
 class PartitionObstacle(NamedTuple):
@@ -93,13 +101,12 @@ class DataType:
         """
         return []
 
-    def may_pass_by_mistake(self, history: History) -> bool:
-        """Whether a history that passes as this type may be a faulty history of a look-alike.
+    def find_faulty_rival(self, history: History) -> Rival | None:
+        """Return a type whose faulty instance may have produced a history that passes as this type.
 
-        The look-alike is the first type in `list_look_alikes`. If this type was only guessed, and too few
-        calls distinguish the two, the pass is put in doubt.
+        If this type was only guessed, the history must pass as that one too.
         """
-        return False
+        return None
 
     def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:
         """Add to each witness a sentence that suggests an option, if the calls may have been misread."""
@@ -218,9 +225,6 @@ class DataType:
 
     def recheck(
         self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
-    ) -> tuple[LevelResult, tuple[str, ...]]:
-        """After a violation, check the history under other meanings of the results, by calling `run`.
-
-        Returns the final result, and warnings that say which meaning it has used.
-        """
-        return result, ()
+    ) -> LevelResult:
+        """After a violation, check the history under other meanings of the results, by calling `run`."""
+        return result

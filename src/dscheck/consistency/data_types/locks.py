@@ -1,14 +1,15 @@
 """How locks are checked.
 
 A process that acquires a lock twice violates a lock without owners, but not a reentrant one. So if the type
-was only guessed, such a history is also checked as a `reentrant-lock`.
+was only guessed, such a history is also checked as a `reentrant-lock`. Conversely, a release by another
+process violates only an `owned-lock`.
 """
 
 from __future__ import annotations
 
-from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, Rival
 from dscheck.consistency.groups import has_repeats
-from dscheck.consistency.interpretation.locks import is_acquired_again
+from dscheck.consistency.interpretation.locks import describe_foreign_release, is_acquired_again
 from dscheck.consistency.linearizability.near_linear import sets_and_locks
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
 from dscheck.histories.history import History
@@ -33,6 +34,13 @@ class LockType(OwnedLockType):
 
     def list_look_alikes(self, history: History) -> list[str]:
         return ["reentrant-lock"] if is_acquired_again(history) else []
+
+    def find_faulty_rival(self, history: History) -> Rival | None:
+        # Jepsen defines its locks without owners. A lock that is held at the start has an unknown one.
+        if history.is_from_jepsen or history.metadata.lacks_processes or history.metadata.initial:
+            return None
+        reason = describe_foreign_release(history)
+        return Rival("owned-lock", reason) if reason else None
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
         if not is_guessed:

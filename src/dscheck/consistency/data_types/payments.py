@@ -16,7 +16,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, UncheckedResults
 from dscheck.consistency.linearizability.near_linear import payments
@@ -54,7 +54,14 @@ class PaymentsType(DataType):
         """
         note = _describe_second_receipt(history, rows)
         if note and _are_unshared(history, rows):
-            return UncheckedResults(note, Doubt(note, "record null if they only acknowledge the call"))
+            return UncheckedResults(
+                note,
+                Doubt(
+                    note,
+                    "record null if they only acknowledge the call",
+                    name=name_doubt("unchecked-results", function),
+                ),
+            )
         return UncheckedResults(note)
 
 

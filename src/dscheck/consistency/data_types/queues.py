@@ -2,7 +2,7 @@
 
 Clients use the names `push` and `pop` for stacks, queues and heaps alike, so the guess that it is a stack can
 be wrong. A violation therefore counts only if the other types have one too. A pass is doubted too, if few
-results distinguish it from a faulty queue: see `StackType.may_pass_by_mistake`.
+results distinguish it from a faulty queue: see `StackType.find_faulty_rival`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, Rival
 from dscheck.consistency.definitions import delivery_levels
 from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.consistency.deliveries import check as deliveries
@@ -121,7 +121,12 @@ class StackType(QueueType):
     def list_look_alikes(self, history: History) -> list[str]:
         return ["queue", _MIN_HEAP]
 
-    def may_pass_by_mistake(self, history: History) -> bool:
+    def find_faulty_rival(self, history: History) -> Rival | None:
+        if not self._has_few_overtakes(history):
+            return None
+        return Rival("queue", "too few calls show that it is no faulty queue")
+
+    def _has_few_overtakes(self, history: History) -> bool:
         """Whether some results contradict a queue, but too few to show that it is a stack.
 
         A faulty queue passes as a stack if it rarely holds two elements, and reorders them just then.

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.limits import Limits
 from dscheck.consistency.data_types.data_type import DataType, MinimalTest, UncheckedResults
 from dscheck.consistency.level_result import LevelResult
@@ -45,7 +45,7 @@ class SetType(DataType):
             return UncheckedResults()
         reason = f"if 1 means that the set changed, as for Redis, one {function} too many returned it"
         remedy = "record true and false for that, or null if they only acknowledge the call"
-        return UncheckedResults(doubt=Doubt(reason, remedy))
+        return UncheckedResults(doubt=Doubt(reason, remedy, name=name_doubt("unchecked-results", function)))
 
 
 def _changes_too_often(history: History, function: str, rows: Codes) -> bool:

@@ -53,10 +53,10 @@ class VersionedKeyValueType(DataType):
 
     def recheck(
         self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
-    ) -> tuple[LevelResult, tuple[str, ...]]:
+    ) -> LevelResult:
         """After a violation, read the expected version 0 as "absent", unless some entry has that version."""
         if (creating := read_zero_as_absent(history)) is None:
-            return result, ()
+            return result
         other = run(creating)
         guess = Account(guesses=(Guess("expected version 0", "if absent"),))
-        return replace(other, account=other.account + guess), ()
+        return replace(other, account=other.account + guess)

@@ -21,7 +21,7 @@ from typing import Final
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import bounds
 from dscheck.consistency.definitions.isolation_levels import find_violated_levels
-from dscheck.consistency.level_result import LevelResult, with_coverage
+from dscheck.consistency.level_result import LevelResult, merge_accounts, with_coverage
 
 Implications = Mapping[str, tuple[str, ...]]
 """The levels that each level directly implies."""
@@ -108,7 +108,7 @@ def inherit_verdict(result: LevelResult, source: LevelResult) -> LevelResult:
         verdict=source.verdict,
         implied_by=source.level,
         anomalies=source.anomalies,
-        warnings=source.warnings,
+        account=merge_accounts(result.account, [source]),
         vacuous=source.vacuous,
         untested_reason="",
         interrupted=False,

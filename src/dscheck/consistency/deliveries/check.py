@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from time import perf_counter
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission
 from dscheck.consistency.definitions.delivery_levels import DURABLE_ACKS, ISOLATION
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
@@ -26,6 +26,7 @@ from dscheck.consistency.level_result import (
     LevelResult,
     mark_untested,
     undecided_if_violated,
+    with_left_out,
     with_remark,
 )
 from dscheck.histories.history import FAIL, OK, History
@@ -43,10 +44,7 @@ def check(
     )
     if DURABLE_ACKS in levels:
         findings[DURABLE_ACKS] = checker.find_forgotten_acks()
-    warnings: tuple[str, ...] = ()
-    if checker.is_vacuous and list(levels) != ["in-order"]:
-        warnings = ("no message was received, so delivery was not tested",)
-    loss_warnings: tuple[str, ...] = ()
+    unpolled: list[Omission] = []
     undelivered, workload = Account(), "total-queue"
     if isinstance(checker, LogChecker):
         workload = "kafka workload"
@@ -62,9 +60,9 @@ def check(
             undelivered = Account(untested=(checker.unpolled,))
         findings["in-order"] = checker.find_reorderings()
         if not findings["at-least-once"].anomalies and {"at-least-once", "exactly-once"}.isdisjoint(levels):
-            warnings = warnings or checker.warn_of_unpolled()
+            unpolled = checker.list_unpolled(are_needed=False)
     elif not findings["at-least-once"].anomalies:
-        undelivered, loss_warnings = Account(untested=checker.list_doubts()), checker.list_warnings()
+        undelivered = Account(untested=checker.list_doubts())
     results = []
     for level in levels:
         finding = findings[level]
@@ -75,11 +73,10 @@ def check(
             covered=str(checker),
             algorithm=f"counting of sent and received messages (Jepsen's {workload})",
             anomalies=finding.anomalies,
-            warnings=() if finding.anomalies else warnings + (loss_warnings if forbids_loss else ()),
             seconds=perf_counter() - start,
             account=history.account + undelivered if forbids_loss else history.account,
         )
-        result = with_remark(result, finding.reason)
+        result = with_left_out(with_remark(result, finding.reason), unpolled)
         # If some writers are missing from the history, their messages would seem to come from nowhere.
         if history.metadata.is_partial:
             result = undecided_if_violated(result, MISSING_PARTS_REASON)

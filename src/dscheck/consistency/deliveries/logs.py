@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Doubt
+from dscheck.common.account import Doubt, Omission
 from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries import log_losses, transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
@@ -89,8 +89,13 @@ class LogChecker:
             return ""
         return "no record was polled, and no process has two sends with offsets in one partition"
 
-    def warn_of_unpolled(self) -> tuple[str, ...]:
-        return (str(self.unpolled),) if self.unpolled else ()
+    def list_unpolled(self, *, are_needed: bool) -> list[Omission]:
+        """Return `unpolled` as a row. `are_needed` says whether the level is about these records."""
+        if (doubt := self.unpolled) is None:
+            return []
+        return [
+            Omission("unread records", 1, doubt.reason, doubt.remedy, ignored=not are_needed, name=doubt.name)
+        ]
 
     @cached_property
     def unpolled(self) -> Doubt | None:

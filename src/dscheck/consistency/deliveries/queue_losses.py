@@ -39,7 +39,6 @@ _NO_ROW: Final = -1
 class Losses(NamedTuple):
     finding: Finding
     doubts: tuple[Doubt, ...] = ()
-    warnings: tuple[str, ...] = ()
 
 
 def find_losses(calls: QueueCalls, windows: Windows | None, *, is_drained: bool) -> Losses:
@@ -60,7 +59,7 @@ class _LossFinder:
         messages = self._list_messages()
         left = self._find_unacknowledged(messages)
         if not len(left):
-            return Losses(Finding(), warnings=self._warn_of_spare_acks(messages))
+            return Losses(Finding(), self._doubt_spare_acks(messages))
         due = messages[self._mark_due(messages)]
         due_left = left if len(due) == len(messages) else self._find_unacknowledged(due)
         missing = self._find_missing(due) if self._windows is not None and len(due_left) else due_left
@@ -224,8 +223,8 @@ class _LossFinder:
         excess = np.maximum(self._count_by_group(missing) - self._count_by_group(self._excuses), 0)
         return missing[excess[self._group[missing]] > 0], int(excess.sum())
 
-    def _warn_of_spare_acks(self, messages: Codes) -> tuple[str, ...]:
-        """Warn if the ack of a message that came back may have been counted for another, which is lost."""
+    def _doubt_spare_acks(self, messages: Codes) -> tuple[Doubt, ...]:
+        """The ack of a message that came back may have been counted for another, which is lost."""
         calls, windows = self._calls, self._windows
         if windows is None or (spare := int(windows.is_ack.sum()) - len(messages)) <= 0:
             return ()
@@ -234,10 +233,11 @@ class _LossFinder:
         is_redelivered = (calls.count(calls.deliveries) > calls.count(messages))[elements]
         if not (is_ambiguous & windows.is_delivery & is_redelivered).any():
             return ()
-        return (
+        reason = (
             f"the loss of up to {plural(spare, 'message')} would not show, since there are more acks than "
-            "messages, and they name no element: record the element as the argument of each ack and nack",
+            "messages, and they name no element"
         )
+        return (Doubt(reason, "record the element as the argument of each ack and nack", name="spare-acks"),)
 
     # Reasons for an undecided verdict
 
@@ -276,8 +276,13 @@ class _LossFinder:
         if not self._history.ordered_in_time:
             remedy += ", and mark those dequeues as final"
         if not len(calls.deliveries):
-            return Doubt.of_vacuity(reason, remedy)
-        return Doubt(f"the delivery of {plural(count, 'element')} was not tested: {reason}", remedy, True)
+            return Doubt.of_vacuity(reason, remedy, name="undrained-queue")
+        return Doubt(
+            f"the delivery of {plural(count, 'element')} was not tested: {reason}",
+            remedy,
+            True,
+            name="undrained-queue",
+        )
 
     def _doubt_due(self, left: Codes, due_left: Codes, messages: Codes) -> Doubt | None:
         """Return a doubt about the messages that a consumer may have, although no ack shows that."""
@@ -293,6 +298,7 @@ class _LossFinder:
                 f"{self._format_absence(message)}, unless by {cite(history, late[0])}, which began after the "
                 "queue was found empty",
                 "dequeue again after a timeout, until the queue is empty",
+                name="late-dequeue",
             )
         held = left[~self._mark_drained(left) & ~self._mark_undelivered(left, messages)]
         if not len(held := np.concatenate([due_left, held])):
@@ -311,7 +317,7 @@ class _LossFinder:
         remedy = "dequeue and ack until the broker has had time to redeliver"
         if not self._mark_whole(held[:1])[0]:
             remedy += "; if it had, mark the last dequeues as final, and set the hint whole_final_reads"
-        return Doubt(f"the redelivery of {count} was not tested: {cause}", remedy)
+        return Doubt(f"the redelivery of {count} was not tested: {cause}", remedy, name="untested-redelivery")
 
     # The report of a loss
 

@@ -120,9 +120,6 @@ class QueueChecker:
         """Return why a message may be lost although `find_lost` finds none."""
         return self._losses.doubts
 
-    def list_warnings(self) -> tuple[str, ...]:
-        return self._losses.warnings
-
     def find_forgotten_acks(self) -> Finding:
         if len(self._calls.surplus) and self._unreadable is not None:
             return self._unreadable

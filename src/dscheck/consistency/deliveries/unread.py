@@ -24,6 +24,7 @@ from dscheck.consistency.deliveries.skipped import Skip
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.histories.history import OK
 
+_NAME: Final = "unread-records"
 _FINAL_READ_REMEDY: Final = (
     "let one consumer read the whole log from its start, mark its polls as final, and add the hint "
     "whole_final_polls"
@@ -54,7 +55,7 @@ def explain_unread(log: IndexedLog, unread: Sequence[LogRecord], skips: Mapping[
     are_acknowledged = all(history.outcome[send.row] == OK for send in unread)
     count = plural(len(unread), "acknowledged record" if are_acknowledged else "committed record")
     doubt = _explain_excused(log, skips) or _explain_overtaken(log, unread) or _explain_last(log, unread)
-    return Doubt(f"polling ended with {count} unread: {doubt.reason}", doubt.remedy)
+    return Doubt(f"polling ended with {count} unread: {doubt.reason}", doubt.remedy, name=_NAME)
 
 
 def _explain_excused(log: IndexedLog, skips: Mapping[LogRecord, Skip]) -> Doubt | None:
@@ -68,6 +69,7 @@ def _explain_excused(log: IndexedLog, skips: Mapping[LogRecord, Skip]) -> Doubt 
                 f"{log.format_send(send)}, and {log.format_poll(poll)}, but {call} may have moved the group "
                 f"past {log.format_value(send)}",
                 _FINAL_READ_REMEDY,
+                name=_NAME,
             )
     return None
 
@@ -89,12 +91,14 @@ def _explain_overtaken(log: IndexedLog, unread: Sequence[LogRecord]) -> Doubt | 
                     f"started or resumed beyond {log.format_value(send)}",
                     f"if the consumers together read the partition from its start, use {lossless}; "
                     f"otherwise {_FINAL_READ_REMEDY}",
+                    name=_NAME,
                 )
         elif later is not None and history.returned[send.row] < history.invoked[later.row]:
             return Doubt(
                 f"{log.format_send(send)}, and {log.format_poll(polls[later])}, which was sent later, but "
                 f"no offset shows that a consumer passed {log.format_value(send)}",
                 f"record the offsets of sends and polls, or {_FINAL_READ_REMEDY}",
+                name=_NAME,
             )
     return None
 
@@ -111,8 +115,9 @@ def _explain_last(log: IndexedLog, unread: Sequence[LogRecord]) -> Doubt:
                 f"{log.format_send(send)}, and {format_transaction(history, empty)} polled nothing, but a "
                 "poll may be empty before the end",
                 _FINAL_READ_REMEDY,
+                name=_NAME,
             )
-    return Doubt(log.format_send(unread[0]), "poll every partition to its end")
+    return Doubt(log.format_send(unread[0]), "poll every partition to its end", name=_NAME)
 
 
 def _count_received(log: IndexedLog, message: Message, sends: Sequence[LogRecord]) -> int:

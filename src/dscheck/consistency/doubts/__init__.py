@@ -10,6 +10,7 @@
       explained_reads    removes the reads of transactions that such calls could explain
     guesses              lists the alternative readings
       swap_readings      those in which a write or a delete returns the previous value
+      number_readings    those in which an update returns a sum, a length or a position
       excerpt_readings   the one in which the history begins in mid-run
 
 A read *follows* a write if it returned after the write was invoked, so that it could have seen the write.

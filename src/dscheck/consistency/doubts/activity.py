@@ -13,6 +13,7 @@ from dscheck.common.account import Doubt
 from dscheck.consistency.data_types.data_type import MinimalTest
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.level_result import NOTHING_TESTED
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification
 
@@ -67,13 +68,17 @@ class Activity:
 
     def list_doubts(self, decisions: Decisions) -> tuple[Doubt, ...]:
         if reason := self._find_vacuity(decisions.datatype, decisions.specification):
-            return (Doubt.of_vacuity(reason, REMEDY),)
+            return (Doubt.of_vacuity(reason, REMEDY, name=NOTHING_TESTED),)
         if not self.has_values and self.has_id_call:
-            return (Doubt.of_vacuity("no id was read", _VALUES_REMEDY),)
+            return (Doubt.of_vacuity("no id was read", _VALUES_REMEDY, name=NOTHING_TESTED),)
         if not self.has_values and self.has_storing_call and self.has_observing_call:
-            return (Doubt.of_vacuity("all values are empty", _VALUES_REMEDY),)
+            return (Doubt.of_vacuity("all values are empty", _VALUES_REMEDY, name=NOTHING_TESTED),)
         if decisions.is_initial_unknown and not self.constrains_initial:
-            return (Doubt.of_vacuity("some initial value explains any result", "check a longer log"),)
+            return (
+                Doubt.of_vacuity(
+                    "some initial value explains any result", "check a longer log", name=NOTHING_TESTED
+                ),
+            )
         return ()
 
     def _find_vacuity(self, datatype: str, specification: Specification | None) -> str:

@@ -12,7 +12,7 @@ different clients, and if one of these shows that the clock is the cause:
 * At least half of the operations end at the time at which they begin, and some touch, as above.
 * Two clients made two calls each. With exact times, one's first call would precede the other's second.
 
-If a coarse clock orders some operations, but fewer than half, there is only a warning.
+If a coarse clock orders some operations, but fewer than half, a row says so.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.groups import number_groups, reduce_groups
-from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.level_result import LevelResult, with_left_out
 from dscheck.histories.history import OK, History, select_rows
 
 _SAMPLE_OPERATIONS: Final = 5_000
@@ -63,7 +63,7 @@ class Resolution:
         return 0 < self.operations <= 2 * self.instantaneous
 
     def qualify(self, result: LevelResult) -> LevelResult:
-        """Add a doubt to a level that holds if the clock orders nothing, or a warning if it orders little."""
+        """Add a doubt to a level that holds if the clock orders nothing, or a row if it orders little."""
         if result.verdict is not Verdict.HOLDS or result.vacuous:
             return result
         if not self.orders_clients and (self.has_two_sequences or (self.is_coarse and self.touching)):
@@ -72,16 +72,17 @@ class Resolution:
                 "real time was not tested: the clock is so coarse that it orders no operations of different "
                 "clients on one key",
                 f"record finer times, or check without them, as with {format_option('consistency', weaker)}",
+                name="coarse-clock",
             )
             return replace(result, account=result.account + Account(untested=(doubt,)))
         if not self.is_coarse or 2 * self.touching <= self.operations:
             return result
-        warning = (
-            f"the clock is so coarse that it orders only {self.operations - self.touching:,} of "
-            f"{plural(self.operations, 'operation')} fully; each of the others begins at the same time as "
-            "one of another client ends, so it may have missed that one unnoticed"
+        what = f"the full order of {self.touching:,} of {plural(self.operations, 'operation')}"
+        reason = (
+            "the clock is so coarse that each begins at the same time as one of another client ends, so it "
+            "may have missed that one unnoticed"
         )
-        return replace(result, warnings=(*result.warnings, warning))
+        return with_left_out(result, [Omission(what, self.touching, reason, ignored=True, name="tied-times")])
 
 
 def needs_real_time(level: str) -> bool:

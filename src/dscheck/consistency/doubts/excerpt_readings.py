@@ -28,8 +28,9 @@ def iter_excerpt_readings(interpretation: Interpretation) -> Iterator[Alternativ
     option = format_option("initial", UNKNOWN_INITIAL) if _may_be_unknown(interpretation) else "the whole run"
     yield AlternativeReading(
         f"the state before this file, which seems to be an excerpt, since {metadata.excerpt_sign}",
-        f"if it is one, use {option}; if not, use {format_option('allow_vacuous', 'True')}",
+        f"if it is one, use {option}",
         _from_unknown_state,
+        name="excerpt",
     )
 
 

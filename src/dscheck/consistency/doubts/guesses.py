@@ -5,6 +5,8 @@ the reader took an unknown error for a timeout  it was a refusal; readers add th
 a read returned the value `:not-found`          it found nothing
 `push` and `pop` are those of a stack           they are those of a queue
 `add(2) -> 2` only repeats the argument         2 is a real result
+`enqueue(a) -> 3` only acknowledges the call    3 is the new length, or the position of a
+any client may release a lock                   only its owner may
 `put(b) -> a` only acknowledges the call        a is the value that it replaced
 versions of a store may be reused               each stands for one value
 `add(x) -> 0` only acknowledges the call        0 means that the call had no effect
@@ -19,11 +21,11 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.formatting import with_article
 from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
@@ -31,6 +33,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.excerpt_readings import iter_excerpt_readings
+from dscheck.consistency.doubts.number_readings import iter_number_readings
 from dscheck.consistency.doubts.swap_readings import iter_swap_readings
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation.acknowledgements import list_result_kinds, restore_echoes
@@ -53,6 +56,8 @@ if TYPE_CHECKING:
 else:
     missing_writes = LazyModule("dscheck.consistency.unknown_initial.missing_writes")
 
+_OPTIONS: Final = "unused-options"
+
 
 def iter_readings(
     interpretation: Interpretation, results: Sequence[LevelResult], *, has_beginning: bool = True
@@ -67,7 +72,9 @@ def iter_readings(
     for alternative in interpretation.recorded.alternatives:
         if alternative.change is not None:
             interpret = partial(_change_input, alternative.change)
-            yield AlternativeReading(alternative.cause, alternative.remedy, interpret, alternative.doubts)
+            yield AlternativeReading(
+                alternative.cause, alternative.remedy, interpret, alternative.doubts, name=alternative.name
+            )
     if any(result.verdict is Verdict.VIOLATED for result in results):
         yield from _iter_word_readings(interpretation)
         if has_beginning:
@@ -76,6 +83,7 @@ def iter_readings(
         yield from _iter_type_readings(interpretation, {result.verdict for result in results})
     if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
         yield from iter_echo_readings(interpretation)
+        yield from iter_number_readings(interpretation, results)
         yield from iter_version_readings(interpretation, results)
         if get_data_type(interpretation.decisions.datatype).is_register:
             yield from iter_swap_readings(interpretation)
@@ -97,7 +105,9 @@ def _iter_word_readings(interpretation: Interpretation) -> Iterator[AlternativeR
         return
     guess = guess_absent_words(source)
     if guess and guess.change and all(guess.cause != known.cause for known in source.alternatives):
-        yield AlternativeReading(guess.cause, guess.remedy, partial(_change_input, guess.change))
+        yield AlternativeReading(
+            guess.cause, guess.remedy, partial(_change_input, guess.change), name=guess.name
+        )
 
 
 def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
@@ -108,11 +118,18 @@ def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[Alternati
         return
     cause = "calls without a key, which are checked as an object of their own"
     remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
-    yield AlternativeReading(cause, remedy, partial(_excuse_keyless, is_keyless))
+    yield AlternativeReading(cause, remedy, partial(_excuse_keyless, is_keyless), name="keyless-calls")
     if has_keyless_functions(history):
         reason, count = "they are checked as an object of their own", int(is_keyless.sum())
         what = "the effect of other calls on those without a key"
-        doubt = Omission(what, count, reason, f"{remedy}; if not, give them a key", may_hide_violation=True)
+        doubt = Omission(
+            what,
+            count,
+            reason,
+            f"{remedy}; if not, give them a key",
+            may_hide_violation=True,
+            name="keyless-calls",
+        )
         yield AlternativeReading(cause, remedy, _as_one_object, (doubt,))
 
 
@@ -147,24 +164,30 @@ def _as_one_object(interpretation: Interpretation) -> list[Interpretation]:
 def _iter_key_readings(
     interpretation: Interpretation, results: Sequence[LevelResult]
 ) -> Iterator[AlternativeReading]:
-    """Yield the reading that leaves out the keys on which anything may have happened, if there are any.
+    """Yield the readings that leave out the keys on which anything may have happened, if there are any.
 
     Such keys come from a reader's alternative without a `change`, or from options of calls that the data type
-    lacks. One reading leaves out the keys of both, and the branches differ in the cause that they name.
+    lacks. One reading leaves out the keys of both, but for those that the user has ruled out.
     """
-    history, options = interpretation.recorded, interpretation.left_out_options
+    account, options = interpretation.recorded.account, interpretation.left_out_options
     on_keys = [
         alternative
-        for alternative in history.alternatives
+        for alternative in interpretation.recorded.alternatives
         if alternative.change is None and alternative.keys != frozenset()
     ]
-    if on_keys:
-        named = _select_witnessed(interpretation, on_keys, results) or on_keys
+    still_open = [alternative for alternative in on_keys if not account.accepts(alternative.name)]
+    if still_open:
+        named = _select_witnessed(interpretation, still_open, results) or still_open
         cause = " or ".join(dict.fromkeys(alternative.cause for alternative in named))
-        yield AlternativeReading(cause, named[0].remedy, partial(_leave_out_keys, on_keys))
-    elif options and not history.account.allow_vacuous:
-        first_option = next(iter(options.values()))
-        yield AlternativeReading(first_option.cause, "", partial(_leave_out_keys, ()))
+        leave_out = partial(_leave_out_keys, still_open, not account.accepts(_OPTIONS))
+        yield AlternativeReading(cause, named[0].remedy, leave_out, name=named[0].name)
+    if options and (not still_open or account.accepts(_OPTIONS)):
+        cause = next(iter(options.values())).cause
+        yield AlternativeReading(cause, "", partial(_leave_out_keys, (), True), name=_OPTIONS)
+    for alternative in on_keys:
+        if account.accepts(alternative.name):
+            leave_out = partial(_leave_out_keys, [alternative], False)
+            yield AlternativeReading(alternative.cause, alternative.remedy, leave_out, name=alternative.name)
 
 
 def _change_input(change: Change, interpretation: Interpretation) -> list[Interpretation]:
@@ -214,11 +237,13 @@ def _iter_count_readings(interpretation: Interpretation) -> Iterator[Alternative
         'record true and false for a set, and else the outcome "fail" for 0, also in a mapping; or record '
         "null if they only acknowledge the call"
     )
-    doubt = Omission(what, int((changes | failures).sum()), reason, remedy, may_hide_violation=True)
+    doubt = Omission(
+        what, int((changes | failures).sum()), reason, remedy, may_hide_violation=True, name="results-0-and-1"
+    )
     if changes.any() or not has_previous_values(history):  # those have a stricter reading of their own
         yield AlternativeReading(reason, remedy, interpret, (doubt,))
     if failures.any():
-        yield AlternativeReading(f"{what}, since {reason}", remedy, interpret)
+        yield AlternativeReading(f"{what}, since {reason}", remedy, interpret, name=doubt.name)
 
 
 def _iter_type_readings(
@@ -226,19 +251,17 @@ def _iter_type_readings(
 ) -> Iterator[AlternativeReading]:
     """Yield the readings as the types that look like the guessed one.
 
-    A violation stands only if the look-alikes are violated too. A pass is in doubt only if the calls are too
-    few to distinguish the guessed type from a faulty instance of its first look-alike.
+    A violation stands only if the look-alikes are violated too. A pass is in doubt if the calls may be those
+    of a faulty instance of another type.
     """
     name, history = interpretation.decisions.datatype, interpretation.history
     data_type = get_data_type(name)
     if Verdict.VIOLATED in verdicts:
         yield from (_build_type_reading(name, other) for other in data_type.list_look_alikes(history))
-    elif Verdict.HOLDS in verdicts and data_type.may_pass_by_mistake(history):
-        other = data_type.list_look_alikes(history)[0]
-        reading = _build_type_reading(name, other)
-        reason = f"too few calls show that it is no faulty {other}"
+    elif Verdict.HOLDS in verdicts and (rival := data_type.find_faulty_rival(history)):
+        reading = _build_type_reading(name, rival.name)
         guess = f"the guess that it is {with_article(name)}"
-        doubt = Omission(guess, 1, reason, reading.remedy, may_hide_violation=True)
+        doubt = Omission(guess, 1, rival.reason, reading.remedy, may_hide_violation=True, name=reading.name)
         yield replace(reading, doubts=(doubt,))
 
 
@@ -246,7 +269,10 @@ def _build_type_reading(name: str, other: str) -> AlternativeReading:
     guessed, rival = (format_option("model", model) for model in (name, other))
     remedy = f"if it is one, use {guessed}; if not, use {rival}"
     return AlternativeReading(
-        f"the guess that it is {with_article(name)}, and no {other}", remedy, partial(_as_type, other)
+        f"the guess that it is {with_article(name)}, and no {other}",
+        remedy,
+        partial(_as_type, other),
+        name=name_doubt("guessed-type", name),
     )
 
 
@@ -274,15 +300,15 @@ def _select_witnessed(
 
 
 def _leave_out_keys(
-    alternatives: Sequence[Alternative], interpretation: Interpretation
+    alternatives: Sequence[Alternative], with_options: bool, interpretation: Interpretation
 ) -> list[Interpretation]:
-    """Leave out the keys of the alternatives, and those with an option that the data type lacks.
+    """Leave out the keys of the alternatives, and `with_options` those with an option that the type lacks.
 
     A violation on the other keys is real. If no keys remain, or if they depend on those left out, there is
     nothing to check, and so no violation stands.
     """
     history = interpretation.recorded
-    options = {} if history.account.allow_vacuous else interpretation.left_out_options
+    options = interpretation.left_out_options if with_options else {}
     if any(alternative.keys is None for alternative in alternatives):
         return []
     keys = [key for alternative in alternatives for key in alternative.keys or ()]

@@ -18,7 +18,7 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Account, Omission
+from dscheck.common.account import Account, Omission, name_doubt
 from dscheck.common.formatting import join_with_and
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
@@ -55,12 +55,16 @@ def check_with_ignored(
     # A call that failed had no effect, so leaving it out needs no mention.
     ignored = ~used & ~blank & (history.outcome != FAIL)
     may_write = ignored & ~history.calls(*filter(_is_side_effect_free, history.functions))
-    if history.account.allow_vacuous:  # `--allow-vacuous`: the user wants a verdict without these calls
-        may_write[:] = False
+    # For an accepted function, the user wants a verdict without its calls.
+    may_write &= ~history.calls(*(one for one in history.functions if history.account.accepts(_name(one))))
     if (blank | may_write).any():
         results = _confirm_violations(history, results, blank, may_write, check)
     account = Account(left_out=(*_describe_ignored(history, ignored), *_describe_blank(blank)))
     return [replace(result, account=result.account + account) for result in results]
+
+
+def _name(function: str) -> str:
+    return name_doubt("unknown-function", function)
 
 
 def _confirm_violations(
@@ -137,7 +141,7 @@ def _describe_ignored(history: History, ignored: Rows) -> list[Omission]:
         else:
             remedy = _REMEDY.format(format_option("functions", "OLD=NEW"))
             reason = "not a function of the data type"
-            omissions.append(omit(reason, remedy=remedy, may_hide=True))
+            omissions.append(omit(reason, remedy=remedy, may_hide=True, name=_name(name)))
     return omissions
 
 

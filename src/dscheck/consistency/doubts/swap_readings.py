@@ -13,7 +13,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.option_names import format_option
 from dscheck.consistency.interpretation import delete_results, previous_values, swaps
 from dscheck.consistency.interpretation.acknowledgements import restore_echoes
@@ -31,12 +31,26 @@ def iter_swap_readings(interpretation: Interpretation) -> Iterator[AlternativeRe
         renaming = format_option("functions", f"{_find_recorded_name(interpretation, name)}=getset")
         remedy = f"if they are, use {renaming} to see why; if they only acknowledge the call, record null"
         count = int(previous_values.mark_writes(history).sum())
-        doubt = Omission(f"results of {name}", count, reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            f"results of {name}",
+            count,
+            reason,
+            remedy,
+            may_hide_violation=True,
+            name=name_doubt("unchecked-results", name),
+        )
         yield AlternativeReading(reason, remedy, _as_swaps, (doubt,))
     if count := int(delete_results.mark_empty_handed(interpretation.recorded, history).sum()):
         reason = "others return the removed value, but the history does not pass if nil means none"
         remedy = "record true and false for whether the key existed, or null for every delete"
-        doubt = Omission("the result nil of delete", count, reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            "the result nil of delete",
+            count,
+            reason,
+            remedy,
+            may_hide_violation=True,
+            name="unchecked-results:delete",
+        )
         yield AlternativeReading(reason, remedy, _with_absent_keys, (doubt,))
 
 

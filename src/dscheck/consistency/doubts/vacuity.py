@@ -26,7 +26,13 @@ from dscheck.consistency.doubts.tested_functions import measure_functions
 from dscheck.consistency.doubts.tested_writes import Check, constrains_initial, mark_calls, measure_accesses
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation.passes import Decisions
-from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
+from dscheck.consistency.level_result import (
+    NOT_FALSIFIABLE,
+    NOTHING_TESTED,
+    LevelResult,
+    format_untested,
+    name_untested,
+)
 from dscheck.histories.history import ADD, APPEND, FAIL, INCREMENT, INFO, OK, READ, SCAN, WRITE, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import Effect, Function, ResultKind
@@ -82,9 +88,14 @@ def doubt_untested_levels(requested: Sequence[LevelResult]) -> tuple[Doubt, ...]
     for result in untested:
         reason = result.untested_reason or NOT_FALSIFIABLE
         if len(untested) == len(requested):
-            doubt = Doubt.of_vacuity(reason, _LEVEL_REMEDY)
+            doubt = Doubt.of_vacuity(reason, _LEVEL_REMEDY, name=NOTHING_TESTED)
         else:
-            doubt = Doubt(format_untested(result.level, reason), _LEVEL_REMEDY, is_vacuity=True)
+            doubt = Doubt(
+                format_untested(result.level, reason),
+                _LEVEL_REMEDY,
+                is_vacuity=True,
+                name=name_untested(result.level),
+            )
         doubts.append(replace(doubt, level=result.level))
     return tuple(doubts)
 
@@ -98,7 +109,13 @@ def _doubt_unknown_reads(history: History, decisions: Decisions) -> tuple[Doubt,
     outcomes = history.outcome[mark_calls(history, model, lambda function: function.effect is Effect.READ)]
     if (outcomes == OK).any() or (outcomes == INFO).sum() < _SEVERAL_READS:
         return ()
-    return (Doubt("no read succeeded, so their outcomes may have been misread", _LOG_REMEDY),)
+    return (
+        Doubt(
+            "no read succeeded, so their outcomes may have been misread",
+            _LOG_REMEDY,
+            name="no-successful-read",
+        ),
+    )
 
 
 def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, int]:

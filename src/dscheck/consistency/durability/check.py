@@ -9,7 +9,7 @@ So a history whose final reads cover all keys must also be `durable`. Unless it 
 level is listed only if it is violated.
 
 A missing write may only be late. It counts as lost if it is due, and every final read of its key lacks it.
-Otherwise it causes a doubt or a warning.
+Otherwise it causes a doubt, unless only some final reads lack it and it is not due.
 """
 
 from __future__ import annotations
@@ -22,14 +22,15 @@ import numpy as np
 
 from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.limits import Limits
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.durability.cells import Cell, has_cells, list_cells
 from dscheck.consistency.durability.losses import LossFinder
-from dscheck.consistency.durability.promise import find_promise, implies_any, list_promised
+from dscheck.consistency.durability.promise import find_promise, implies_any, list_promised, select_on_writes
 from dscheck.consistency.durability.timeline import Cause, Loss
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked, with_remark
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
 from dscheck.consistency.levels import DURABLE, Family, resolve
 from dscheck.consistency.operation_formatting import format_size, format_value
 from dscheck.consistency.reasons import Reason, Remedy, reword
@@ -61,16 +62,15 @@ _NAME_ONE_NODE: Final = "if the system has no replicas, add the hint one_node"
 class Durability(NamedTuple):
     violation: LevelResult | None = None
     doubts: tuple[Doubt, ...] = ()
-    warnings: tuple[str, ...] = ()
     left_out: tuple[Omission, ...] = ()
-    """The check, if it was skipped. That does not matter at a level that finds lost writes by itself."""
-    unfinished: tuple[str, ...] = ()
-    """The warnings about a search that gave up. Other levels may hold then, but `durable` does not."""
+    """The check, if it was skipped or cut short. That does not matter at a level that finds lost writes."""
+    excused: tuple[Omission, ...] = ()
+    """The rows about missing writes that are only late, or that the requested level permits to lose."""
 
     def add_to(self, result: Verification) -> Verification:
         """Return the verification with these findings.
 
-        If a requested level is violated already, it stays the headline, and doubts and warnings are dropped.
+        If a requested level is violated already, it stays the headline, and doubts and rows are dropped.
         A lost write is then added only if there were faults, and no requested level has reported one.
 
         Otherwise a lost write makes `durable` a requested level, so that the verdict is "violated". That
@@ -79,16 +79,10 @@ class Durability(NamedTuple):
         is_violated = result.verdict is Verdict.VIOLATED
         if self.violation is None:
             left_out = () if implies_any(result.requested_levels, _FINDING_LOSSES) else self.left_out
-            if is_violated or not (self.doubts or self.warnings or left_out):
+            if is_violated or not (self.doubts or self.excused or left_out):
                 return result
-            results = tuple(
-                replace(checked, warnings=(*checked.warnings, *self.warnings))
-                if checked.level in result.requested_levels
-                else checked
-                for checked in result.level_results
-            )
-            account = result.account + Account(untested=self.doubts, left_out=left_out)
-            return replace(result, level_results=results, account=account)
+            added = Account(untested=self.doubts, left_out=(*left_out, *self.excused))
+            return replace(result, account=result.account + added)
         requested = (checked for checked in result.level_results if checked.level in result.requested_levels)
         is_named = any(anomaly.name == _ANOMALY for checked in requested for anomaly in checked.anomalies)
         if is_violated and (is_named or not result.history.events):
@@ -115,7 +109,7 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
     levels = result.requested_levels
     if not interpretation.decisions.levels:
         levels = list_promised(interpretation.history) or levels
-    return check_durability(interpretation, levels).add_to(result)
+    return check_durability(interpretation, levels, chosen=interpretation.decisions.levels).add_to(result)
 
 
 def check_durable_level(interpretation: Interpretation) -> LevelResult:
@@ -134,21 +128,19 @@ def check_durable_level(interpretation: Interpretation) -> LevelResult:
     levels = [level for level in dict.fromkeys(named) if resolve(level)[1] is not Family.DELIVERIES]
     if datatype == "bank" and "read-uncommitted" in levels:
         return mark_unchecked(DURABLE, "at read-uncommitted, a wrong balance does not show a lost write")
-    found = check_durability(interpretation, levels)
+    found = check_durability(interpretation, levels, chosen=interpretation.decisions.levels)
     if found.violation:
         return found.violation
     if found.left_out:
         return mark_unchecked(DURABLE, found.left_out[0].reason)
-    reasons = (*(doubt.reason for doubt in found.doubts), *found.unfinished)
-    result = LevelResult(
+    return LevelResult(
         level=DURABLE,
-        verdict=Verdict.UNDECIDED if reasons else Verdict.HOLDS,
+        verdict=Verdict.HOLDS,
         covered=format_size(history),
         algorithm=_ALGORITHM,
-        warnings=tuple(warning for warning in found.warnings if warning not in reasons),
-        vacuous=not reasons and not _has_acknowledged_write(history, datatype),
+        vacuous=not found.doubts and not _has_acknowledged_write(history, datatype),
+        account=Account(untested=found.doubts, left_out=found.excused),
     )
-    return with_remark(result, *reasons)
 
 
 def _has_acknowledged_write(history: History, datatype: str) -> bool:
@@ -160,12 +152,17 @@ def _has_acknowledged_write(history: History, datatype: str) -> bool:
 
 
 def check_durability(
-    interpretation: Interpretation, levels: Sequence[str], *, replicas_may_reorder: bool = False
+    interpretation: Interpretation,
+    levels: Sequence[str],
+    *,
+    chosen: Sequence[str] | None = None,
+    replicas_may_reorder: bool = False,
 ) -> Durability:
     """Check a history whose final reads cover all keys. What it cannot check is listed as left out.
 
     Args:
         levels: the levels that the system promises.
+        chosen: those that the user has named; by default all. Only they excuse a loss without a doubt.
         replicas_may_reorder: whether a write may win over a later one, whatever these levels say.
     """
     history, decisions = interpretation.history, interpretation.decisions
@@ -192,7 +189,8 @@ def check_durability(
     if getattr(decisions.specification, "versions", None) in (None, "reusable"):
         promise = promise._replace(permits_reused_versions=True)
     finder = LossFinder(history, cells, promise, is_bank=decisions.datatype == "bank")
-    durability = _check_cells(history, cells, finder)
+    is_level_chosen = bool(select_on_writes(levels if chosen is None else chosen))
+    durability = _check_cells(history, cells, finder, is_level_chosen=is_level_chosen)
     return durability._replace(left_out=_leave_out(obstacle)) if obstacle else durability
 
 
@@ -215,26 +213,57 @@ def _explain_inapplicable(interpretation: Interpretation) -> str:
 
 def _leave_out(reason: str, remedy: str = "request linearizable") -> tuple[Omission, ...]:
     remedy += ", or remove the hint whole_final_reads"
-    return (Omission("the check for lost writes", 1, reason, remedy, may_hide_violation=True),)
+    return (
+        Omission(
+            "the check for lost writes",
+            1,
+            reason,
+            remedy,
+            may_hide_violation=True,
+            name="lost-writes-unchecked",
+        ),
+    )
 
 
 def _is_total_kept(accounts: Sequence[Cell]) -> bool:
     return not sum(read.value - account.initial for account in accounts for read in account.reads)
 
 
-def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) -> Durability:
+def _check_cells(
+    history: History, cells: Sequence[Cell], finder: LossFinder, *, is_level_chosen: bool
+) -> Durability:
     findings = finder.list_findings()
     by_cause = {cause: [loss for loss in findings if loss.cause is cause] for cause in Cause}
     missing = by_cause[Cause.MISSING]
     found = _classify_missing(history, cells, finder, missing) if missing else Durability()
     if found.violation:
         return found
-    unexplained = (Doubt(loss.sentence, _EXPLAIN_VALUE) for loss in by_cause[Cause.UNKNOWN][:1])
-    unfinished = tuple(loss.sentence for loss in by_cause[Cause.UNDECIDED][:1])
+    unexplained = (
+        Doubt(loss.sentence, _EXPLAIN_VALUE, name="unexplained-final-read")
+        for loss in by_cause[Cause.UNKNOWN][:1]
+    )
+    doubts, excused = (
+        [*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained],
+        [*found.excused],
+    )
+    if (permitted := by_cause[Cause.PERMITTED]) and is_level_chosen:
+        excused.append(
+            Omission(
+                "permitted losses",
+                len(permitted),
+                permitted[0].sentence,
+                ignored=True,
+                name="permitted-losses",
+            )
+        )
+    elif permitted:
+        remedy = f"if the system promises no more, name its level with {format_option('consistency')}"
+        doubts.append(Doubt(f"a write is lost: {permitted[0].sentence}", remedy, name="permitted-loss"))
+    unfinished = by_cause[Cause.UNDECIDED]
     return Durability(
-        doubts=(*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained),
-        warnings=(*found.warnings, *unfinished, *(loss.sentence for loss in by_cause[Cause.PERMITTED][:1])),
-        unfinished=unfinished,
+        doubts=tuple(doubts),
+        left_out=_leave_out(unfinished[0].sentence) if unfinished else (),
+        excused=tuple(excused),
     )
 
 
@@ -246,8 +275,8 @@ def _classify_missing(
         the write is due     final reads that lack it     result
         yes                  all                          lost: a violation
         no                   all                          a doubt
-        yes, after faults    some                         a doubt
-        otherwise            some                         a warning
+        yes                  some                         a doubt
+        no                   some                         a row
 
     `missing` treats every write as due. It also has the cases that a reordering of writes could explain,
     which are never in `overdue`, and so give at most a doubt.
@@ -265,15 +294,18 @@ def _classify_missing(
     overdue = finder.list_overdue(due)
     if lost := [loss for loss in overdue if loss.is_everywhere]:
         return Durability(_report(history, min(lost, key=lambda loss: len(loss.rows)), len(lost)))
-    # No loss is proved. One is possible if every final read lacks a write, or if, after a fault, some lack
-    # one that is due. Anything else is explained by a replica that lags.
-    possible = [loss for loss in missing if loss.is_everywhere] or (overdue if history.events else [])
+    # No loss is proved. One is possible if every final read lacks a write, or if some lack one that is due.
+    # Anything else is explained by a replica that lags.
+    possible = [loss for loss in missing if loss.is_everywhere] or overdue
     if possible and possible[0].may_be_reordered:
         reason = f"a write is lost, or an earlier one won among replicas: {possible[0].sentence}"
-        return Durability(doubts=(Doubt(reason, _NAME_ONE_NODE),))
+        return Durability(doubts=(Doubt(reason, _NAME_ONE_NODE, name="lost-or-reordered-write"),))
     if possible:
         return Durability(doubts=(_doubt_loss(possible[0].sentence),))
-    return Durability(warnings=(f"the final reads may be stale: {missing[0].sentence}",))
+    reason = f"the final reads may be stale: {missing[0].sentence}"
+    return Durability(
+        excused=(Omission("recent writes", len(missing), reason, ignored=True, name="lagging-reads"),)
+    )
 
 
 def _check_deliveries(history: History, datatype: str) -> Durability:
@@ -285,7 +317,7 @@ def _check_deliveries(history: History, datatype: str) -> Durability:
     if not result.anomalies:
         if result.verdict is Verdict.UNDECIDED:
             reason = reword(f"a message may be lost: {result.covered}", *result.remarks)
-            return Durability(doubts=(Doubt(reason, "read to the end"),))
+            return Durability(doubts=(Doubt(reason, "read to the end", name="lost-message"),))
         return Durability(
             doubts=tuple(one for one in result.account.untested if one not in history.account.untested)
         )
@@ -331,13 +363,18 @@ def _doubt_unread(cells: Sequence[Cell]) -> tuple[Doubt, ...]:
     subject = "the object" if cells[0].key is None else f"key {keys[0]}"
     reason = f"{subject} has an acknowledged write, but no final read after it"
     remedy = "record again, and read all data at the end"
-    return (Doubt(f"{reason} (one of {len(keys):,} such keys)" if keys[1:] else reason, remedy),)
+    return (
+        Doubt(
+            f"{reason} (one of {len(keys):,} such keys)" if keys[1:] else reason, remedy, name="no-final-read"
+        ),
+    )
 
 
 def _doubt_loss(sentence: str) -> Doubt:
     return Doubt(
         f"a write is lost or late: {sentence}",
         "record for longer; if reads may lag, raise the system's `settle_seconds`",
+        name="lost-or-late-write",
     )
 
 

@@ -48,8 +48,7 @@ class Promise(NamedTuple):
 
 def find_promise(history: History, datatype: str, requested: Sequence[str]) -> Promise:
     """Return what the `requested` levels permit, or else the level in the history's header."""
-    levels = [level for level in requested if level not in _SILENT_ON_WRITES]
-    levels = levels or [level for level in list_promised(history) if level not in _SILENT_ON_WRITES]
+    levels = select_on_writes(requested) or select_on_writes(list_promised(history))
     if not levels:
         if not (own_name := history.metadata.promised_level) or list_promised(history):
             return Promise()
@@ -70,6 +69,11 @@ def find_promise(history: History, datatype: str, requested: Sequence[str]) -> P
         orders_writes=orders_writes,
         keeps_process_order=implies_any(levels, ("monotonic-writes",)),
     )
+
+
+def select_on_writes(levels: Sequence[str]) -> list[str]:
+    """Return the levels that say which writes may overwrite each other."""
+    return [level for level in levels if level not in _SILENT_ON_WRITES]
 
 
 def list_promised(history: History) -> tuple[str, ...]:

@@ -113,8 +113,8 @@ class RegisterLosses:
                     return self._describe_reused_version(cell, read, required[-1])
         if permitted is None:
             if len(writers.get(UNSEEN, ())) > 1 and any(read.value is UNSEEN for read in reads):
-                sentence = f"the check for lost writes has no values for {format_key(cell.key, 'a key')}"
-                return Loss(cell.key, (), sentence, is_everywhere=False, cause=Cause.PERMITTED)
+                sentence = f"it has no values for {format_key(cell.key, 'a key')}"
+                return Loss(cell.key, (), sentence, is_everywhere=False, cause=Cause.UNDECIDED)
             return None
         loss = self._describe(cell, permitted[0], permitted[1], (), is_everywhere=False)
         permission = self._promise.qualify("the earlier write may have won")

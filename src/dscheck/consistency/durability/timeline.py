@@ -33,9 +33,9 @@ class Cause(IntEnum):
     UNKNOWN = auto()
     """No choice of the writes gives its value, which therefore does not show whether one is missing."""
     UNDECIDED = auto()
-    """The search for an explanation has reached its limit."""
+    """The search for an explanation has reached its limit, or the history has no values to compare."""
     PERMITTED = auto()
-    """The run's level permits it, or the history has no values to compare."""
+    """The run's level permits it."""
 
 
 class Loss(NamedTuple):

@@ -30,12 +30,13 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._compat import aliases
-from dscheck.common.account import Account, Doubt, Guess, Omission
+from dscheck.common.account import Account, Doubt, Guess, Omission, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.catalogue import SPECIFICATIONS
@@ -57,8 +58,8 @@ _ALWAYS_SUCCESSFUL: Final = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
 """The kinds of results that cannot report a failure."""
 _REPORTING_CHANGES: Final = (ResultKind.CHANGED, ResultKind.NUMBER)
 """The kinds of results that can say whether the call changed the object."""
-_CHANGED_ECHO: Final = Doubt("most repeat the argument, but some differ", "record the argument, or null")
-_METHOD_RESULT: Final = Doubt("Lincheck compares them too", "check them with a data type of your own")
+_CHANGED_ECHO: Final = ("most repeat the argument, but some differ", "record the argument, or null")
+_METHOD_RESULT: Final = ("Lincheck compares them too", "check them with a data type of your own")
 
 
 def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
@@ -77,8 +78,8 @@ def normalise_results(
     *,
     keeps_acknowledgements: bool = False,
     is_initial_unknown: bool = False,
-) -> tuple[History, tuple[str, ...]]:
-    """Replace the results of updates with true, false or nil; return the history and any warnings.
+) -> History:
+    """Replace the results of updates with true, false or nil.
 
     Args:
         keeps_acknowledgements: leave acknowledgements and echoes as they were recorded, for a user's `step`.
@@ -92,13 +93,13 @@ def normalise_results(
         kinds = {name: kind for name, kind in kinds.items() if kind is not ResultKind.ACKNOWLEDGEMENT}
         history = restore_echoes(history)
     if not kinds:
-        return history, ()
+        return history
     data_type = get_exact_type(specification)
     is_uninterpreted = (history.outcome == OK) & (history.result != NIL)
     # The data type's own rules come first, such as that a counter's `add` may return the new value.
     history, interpreted = data_type.interpret_results(history, is_initial_unknown=is_initial_unknown)
     is_uninterpreted[interpreted] = False
-    result, warnings, left_out = history.result.copy(), [], []
+    result, left_out = history.result.copy(), []
     for function in history.functions:
         rows = np.flatnonzero(history.calls(function) & is_uninterpreted)
         # A lock with an owner may return a fencing token. If every result is 1, they are no tokens, but the
@@ -119,15 +120,14 @@ def normalise_results(
         unchecked = [value for value in values if not is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
             note, doubt = data_type.explain_unchecked(history, function, rows)
+            name = name_doubt("unchecked-results", function)
             if not note and _are_changed_echoes(history, function, others):
-                doubt = doubt or _CHANGED_ECHO
+                doubt = doubt or Doubt(*_CHANGED_ECHO, name=name)
             if history.is_from_lincheck and not all(isinstance(value, bool) for value in unchecked):
-                doubt = doubt or _METHOD_RESULT
-            example = f"results of {function}, such as {format_value(unchecked[0])}"
-            warnings.append(f"{example}, are not checked; {note}" if note else f"{example}, are not checked")
-            left_out.append(_describe_unchecked(function, len(rows), doubt))
+                doubt = doubt or Doubt(*_METHOD_RESULT, name=name)
+            left_out.append(_describe_unchecked(function, len(rows), note, doubt))
     account = history.account + Account(left_out=tuple(left_out))
-    return replace(history, result=result, account=account), tuple(warnings)
+    return replace(history, result=result, account=account)
 
 
 def _are_changed_echoes(history: History, function: str, others: Codes) -> bool:
@@ -170,11 +170,12 @@ def _encode_meanings(
     return np.array([history.values.code(meaning) for meaning in meanings], np.int64)
 
 
-def _describe_unchecked(function: str, count: int, doubt: Doubt | None) -> Omission:
+def _describe_unchecked(function: str, count: int, note: str, doubt: Doubt | None) -> Omission:
     what = f"results of {function}"
     if doubt is None:
-        return Omission(what, count, "read as acknowledgements", ignored=True)
-    return Omission(what, count, doubt.reason, doubt.remedy, may_hide_violation=True)
+        reason = f"read as acknowledgements; {note}" if note else "read as acknowledgements"
+        return Omission(what, count, reason, name=name_doubt("unchecked-results", function))
+    return Omission(what, count, doubt.reason, doubt.remedy, may_hide_violation=True, name=doubt.name)
 
 
 class OtherPartitionResults(dict[str, list[object]]):
@@ -207,15 +208,13 @@ def _mark_echoes(history: History, rows: Codes, kind: ResultKind) -> npt.NDArray
     return echoes
 
 
-def treat_true_as_acknowledgement(
-    history: History, specification: Specification
-) -> tuple[History, tuple[str, ...]] | None:
+def treat_true_as_acknowledgement(history: History, specification: Specification) -> History | None:
     """Read `true` as a mere acknowledgement for each function that never returned `false`.
 
     Two calls `add(1) -> true` on a set are a violation if `true` means that the set changed, but some clients
     return it for every call. So this is tried after a violation.
 
-    `history` must come from `normalise_results`. Returns the new history and its warnings, or None if no
+    `history` must come from `normalise_results`. Returns the new history, or None if no
     function qualifies. The new account records that this may hide a violation.
     """
     # In a key-value store, the results in question are those of `delete`, which has a rule of its own.
@@ -224,7 +223,7 @@ def treat_true_as_acknowledgement(
     kinds = list_result_kinds(specification)
     # A count of 0 says "no change" too. The code of 0 is 0.
     true_code, false_codes = history.values.code(True), (history.values.code(False), 0)
-    result, warnings, account = history.result.copy(), [], history.account
+    result, account = history.result.copy(), history.account
     remedy = "record null if they only acknowledge the call"
     if history.is_from_lincheck:
         remedy = f"if it is a set, and no list, use {format_option('model', 'set')}"
@@ -237,17 +236,17 @@ def treat_true_as_acknowledgement(
         )
         if kinds.get(function) in _REPORTING_CHANGES and is_true.any() and not has_false:
             result[is_true] = NIL
-            warnings.append(f"{function} never returned false, so true is read as a mere acknowledgement")
             doubt = Omission(
                 f"results of {function}",
                 int(is_true.sum()),
                 "all are true, which is a violation if true means that the call changed the object",
                 remedy,
                 may_hide_violation=True,
+                name=name_doubt("unchecked-results", function),
             )
             guess = Guess(f"true from {function}", "done")
             account += Account(guesses=(guess,), left_out=(doubt,))
-    return (replace(history, result=result, account=account), tuple(warnings)) if warnings else None
+    return None if account is history.account else replace(history, result=result, account=account)
 
 
 @aliases.keywords({"answer": "kind"})
@@ -275,20 +274,20 @@ def is_falsifiable(history: History, specification: Specification) -> bool:
     return bool(((history.outcome == OK) & observes).any())
 
 
-def warn_of_untaken_element(history: History, specification: Specification) -> tuple[str, ...]:
-    """Return a warning if an element was never removed although a later removal on its key failed.
+def report_untaken_elements(history: History, specification: Specification) -> History:
+    """List the elements that were never removed although a later removal on their key failed.
 
     The client may have recorded an empty result as a failure, which the checker ignores.
     """
     if specification.name not in PUTS_AND_TAKES:
-        return ()
+        return history
     put, take = PUTS_AND_TAKES[specification.name]
     takes = history.calls(take)
     failed = takes & (history.outcome == FAIL)
     # A removal with an unknown outcome (INFO) may have taken the element.
     failed &= ~np.isin(history.key, history.key[takes & (history.outcome == INFO)])
     if not failed.any():
-        return ()
+        return history
     # The rows are in the order of their invocations, so each key keeps its latest.
     latest = dict(zip(history.key[failed].tolist(), history.invoked[failed].tolist(), strict=True))
     succeeded = (history.outcome == OK) & np.isin(history.key, history.key[failed])
@@ -297,15 +296,14 @@ def warn_of_untaken_element(history: History, specification: Specification) -> t
     keys, codes, ends = (
         column[puts].tolist() for column in (history.key, history.argument, history.returned)
     )
-    untaken = (
-        code
+    count = sum(
+        end < latest[key] and (key, code) not in taken
         for key, code, end in zip(keys, codes, ends, strict=True)
-        if end < latest[key] and (key, code) not in taken
     )
-    if (first := next(untaken, None)) is None:
-        return ()
-    element = format_value(history.values.value(first))
-    return (
-        f"{element} was never removed, although a {take} failed later: if that found nothing, record it as "
-        "ok with the result null",
+    reason = (
+        f"never removed, although a {take} failed later: if that found nothing, record it as ok with the "
+        "result null"
+    )
+    return with_account(
+        history, left_out=[count_omission(count, "element", reason, ignored=True, name="untaken-elements")]
     )

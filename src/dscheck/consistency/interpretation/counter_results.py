@@ -22,6 +22,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.linearizability.near_linear import unique_ids
+from dscheck.histories.accounting import with_account
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.catalogue import is_own
@@ -29,11 +30,13 @@ from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
-NEW_VALUE_WARNING: Final = (
+AS_NEW_VALUE: Final = (
     "the results of updates are read as the counter's new value: if they mean something else, record null"
 )
 IF_NEW_VALUE: Final = "if they are the new value, call the function add_and_get"
 
+_CONVINCING_ECHOES: Final = 5
+"""So many later updates that all return their amount show a convention, if the reads show their sums."""
 _MAX_FLOAT: Final = 10**290
 """Amounts are clamped to this, so that the sum of any history is a finite float."""
 
@@ -45,18 +48,44 @@ def are_from_method(history: History, updates: npt.NDArray[np.bool_]) -> bool:
     return history.is_from_lincheck and all(map(is_number, _decode(history, history.result[updates])))
 
 
-def warn_of_echoes(history: History, specification: Specification) -> tuple[str, ...]:
-    """Return a warning if all results of updates repeat their amounts, unless that is Jepsen's convention.
-
-    Two calls `add(1) -> 1` may also show that an update was lost.
-    """
+def report_echoes(history: History, specification: Specification) -> History:
+    """Add a guess if all results of updates repeat their amounts, unless that is Jepsen's convention."""
     if specification.name != "counter" or is_own(specification) or history.is_from_jepsen:
-        return ()
+        return history
     updates = mark_updates_with_results(history)
     has_cleared = history.echoed is not None and (history.echoed & history.calls(*CHANGES)).any()
     if not (updates.any() or has_cleared) or (history.result != history.argument)[updates].any():
-        return ()
-    return (f"the results of updates equal their amounts, and are not checked; {IF_NEW_VALUE}",)
+        return history
+    return with_account(history, guesses=[Guess("results of changes", "their amounts")])
+
+
+def mark_doubtful_echoes(history: History, recorded: Codes) -> npt.NDArray[np.bool_]:
+    """Return the updates whose `recorded` results equal their amounts and were dropped, but may be values.
+
+    Two calls `add(1) -> 1` may repeat their argument, or show that an update was lost.
+    """
+    is_update = history.calls(*CHANGES) & (history.outcome == OK)
+    dropped = is_update & (history.result == NIL) & (recorded != NIL)
+    amounts = np.where(history.argument == NIL, history.values.code(1), history.argument)
+    if not dropped.any() or (recorded != amounts)[dropped].any():
+        return np.zeros_like(dropped)
+    if not mark_updates_with_results(history).any() and _shows_sums(history, dropped):
+        return np.zeros_like(dropped)
+    return dropped
+
+
+def _shows_sums(history: History, updates: npt.NDArray[np.bool_]) -> bool:
+    """Whether the counter has added up these updates, so often that it would have returned a sum."""
+    if updates.sum() - len(np.unique(history.key[updates])) < _CONVINCING_ECHOES:
+        return False
+    reads = np.unique(
+        history.result[history.calls("read") & (history.outcome == OK) & (history.result != NIL)]
+    )
+    changes = _to_floats(_decode(history, reads)) - _to_floats([history.metadata.initial])
+    amounts = [
+        1 if amount is None else amount for amount in _decode(history, np.unique(history.argument[updates]))
+    ]
+    return bool((np.abs(changes) > np.abs(_to_floats(amounts)).max()).any())
 
 
 def are_counter_values(history: History, rows: Codes) -> bool:
@@ -151,6 +180,7 @@ def drop_update_results(history: History) -> History:
         "they are wrong as values of the counter, but may be revisions of the store",
         "record null if they are revisions; if they are the new value, call the function add_and_get",
         may_hide_violation=True,
+        name="counter-revisions",
     )
     account = history.account + Account(left_out=(doubt,))
     return replace(history, result=np.where(changes, NIL, history.result), account=account)

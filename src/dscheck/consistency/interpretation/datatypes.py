@@ -16,6 +16,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Collection, Iterable, Iterator, Set
 from decimal import Decimal
+from difflib import get_close_matches
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final
 
@@ -28,9 +29,9 @@ from dscheck.consistency.definitions.auxiliary_functions import is_auxiliary
 from dscheck.consistency.interpretation import sizes
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
-from dscheck.histories.accounting import list_other_warnings
-from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import MICRO_KINDS, OK, History
+from dscheck.histories.assertion_names import ASSERTIONS
+from dscheck.histories.errors import HistoryError, shorten_input
+from dscheck.histories.history import MICRO_KINDS, OK, UNREAD_VERSIONS, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
 from dscheck.specifications.meanings import PUTS_AND_TAKES, match_functions
@@ -124,12 +125,24 @@ def detect(history: History) -> str:
     return name
 
 
+def _refuse_declared(history: History, declared: object) -> HistoryError:
+    known = (*SPECIFICATIONS, *TRANSACTIONS)
+    similar = get_close_matches(str(declared).lower(), [*known, *ALIASES], n=1)
+    advice = f"did you mean {similar[0]}?" if similar else f"the built-in ones are {', '.join(known)}."
+    problem = f"unknown datatype {shorten_input(repr(declared))} in the header"
+    fix = f"{advice} For a type of your own, use {format_option('model', './mine.py:Mine')}"
+    return HistoryError(problem, file=history.name, line=1, fix=fix)
+
+
 def _detect_name(history: History) -> str:
     declared = history.hints.get("datatype")
     if isinstance(declared, str):
         declared = ALIASES.get(declared, declared)
         if declared in SPECIFICATIONS or declared in TRANSACTIONS:
             return declared
+    # Other formats have their own names for types, and so has a run that only its assertions check.
+    if declared not in (None, ASSERTIONS) and history.format == "jsonl":
+        raise _refuse_declared(history, declared)
     if history.micro is not None:
         kinds = {MICRO_KINDS[kind] for kind in history.micro.kinds}
         return next(name for name, supported in _MICRO_OPERATIONS.items() if kinds <= supported)
@@ -153,13 +166,14 @@ def _detect_name(history: History) -> str:
         return "log"
     if collection := find_sized_type(sizes.select_others(used)):
         return _disambiguate(history, collection, sizes.select_others(used))
-    warnings = "".join(f". Note: {shorten_input(text)}" for text in list_other_warnings(history))
+    unread = (omission for omission in history.account.left_out if omission.name == UNREAD_VERSIONS)
+    notes = "".join(f". Note: {shorten_input(omission.reason)}" for omission in unread)
     functions = (", ".join(sorted(used)) or "none") + (
         f"; the format declares {declared!r}" if declared else ""
     )
     raise UnknownTypeError(
         f"{history.name} has the functions {shorten_input(functions)}: no data type is "
-        f"recognised{warnings}. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, "
+        f"recognised{notes}. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, "
         f"or name the data type with {format_option('model')}. It can be your own class, as in "
         f"./mine.py:Mine, or one of {', '.join(SPECIFICATIONS)}"
     )
@@ -170,7 +184,7 @@ def apply_transaction_options(history: History, model: str) -> tuple[History, st
     name, _, options = model.partition(":")
     if history.micro is None or not options or canonical(name) not in TRANSACTIONS:
         return history, model
-    return apply_initial_value(history, by_name(f"multi-register:{options}"))[0], name
+    return apply_initial_value(history, by_name(f"multi-register:{options}")), name
 
 
 def resolve_transactional(history: History, name: str) -> str:

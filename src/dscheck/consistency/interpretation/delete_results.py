@@ -82,10 +82,8 @@ def mark_empty_handed(recorded: History, interpreted: History) -> Rows:
     return is_nil & any(isinstance(result, tuple) and describes_key(result) for result in results)
 
 
-def drop_uncertain_deletes(
-    history: History, elsewhere: Container[Any]
-) -> tuple[History, tuple[str, ...]] | None:
-    """Drop the results of deletes; return the new history and a warning, or None if nothing is uncertain.
+def drop_uncertain_deletes(history: History, elsewhere: Container[Any]) -> History | None:
+    """Drop the results of deletes; return None if nothing is uncertain.
 
     Their meaning is certain if they were recorded as Booleans, and some delete returned false. That shows
     that true is more than an acknowledgement. It is also certain if the reader has marked them as REMOVED.
@@ -105,16 +103,19 @@ def drop_uncertain_deletes(
         "they are a violation if they say whether the key existed",
         "record true and false for that, or null if they only acknowledge the call",
         may_hide_violation=True,
+        name="unchecked-results:delete",
     )
     account = history.account + Account(left_out=(doubt,))
-    lenient = replace(history, result=np.where(rows, NIL, history.result), account=account)
-    return lenient, ("the results of delete are read as mere acknowledgements",)
+    return replace(history, result=np.where(rows, NIL, history.result), account=account)
 
 
 def report_unused_results(history: History) -> Account:
     """Return an account that lists the results of deletes as left out, for the session checkers."""
     count = int((history.calls("delete") & (history.outcome == OK) & (history.result != NIL)).sum())
     omission = Omission(
-        "results of delete", count, "session and causal levels count a delete only as a write"
+        "results of delete",
+        count,
+        "session and causal levels count a delete only as a write",
+        name="unchecked-results:delete",
     )
     return Account(left_out=(omission,) if count else ())

@@ -39,4 +39,6 @@ def assume_no_hidden_calls(history: History) -> History:
 def doubt_initial_state(history: History) -> History:
     """Add the reading in which the state before the excerpt explains any violation."""
     remedy = f"give that state with {format_option('initial')}, or check the whole run"
-    return with_alternatives(history, Alternative("the unknown state before this excerpt", remedy))
+    return with_alternatives(
+        history, Alternative("the unknown state before this excerpt", remedy, name="excerpt")
+    )

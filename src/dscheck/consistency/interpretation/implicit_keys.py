@@ -18,7 +18,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Guess, Omission
+from dscheck.common.account import Account, Guess, Omission, name_doubt
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, Codes
@@ -33,8 +33,8 @@ _SUMMARIES: Final = ("total", "zcard")
 _REMEDY: Final = "if it names an object, record it as `key`; otherwise leave it out"
 
 
-def infer_keys(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    """Move the names of objects from arguments to keys; return the history and any warning.
+def infer_keys(history: History, specification: Specification) -> History:
+    """Move the names of objects from arguments to keys.
 
     An argument is unexpected if its function takes none. The first case that applies decides:
 
@@ -48,7 +48,7 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     datatype, functions = specification.name, declared_functions(specification).values()
     # Without declared functions no argument is unexpected. Transactions have keys in their micro-operations.
     if not functions or history.micro is not None:
-        return history, ()
+        return history
     takes_no_value = _mark_calls_without_value(history, functions)
     # An argument that equals the result is only a copy of it, as when a log has one value for both.
     unexpected = takes_no_value & (history.argument != NIL) & (history.argument != history.result)
@@ -58,7 +58,7 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
         is_scalar = (history.argument < COMPOUND) | (history.argument >= ATOM)
         unexpected &= is_scalar
     if not unexpected.any():
-        return history, ()
+        return history
     codes = np.unique(history.argument[unexpected])
     row = int(np.flatnonzero(unexpected)[0])
     function = history.functions[history.function[row]]
@@ -66,9 +66,13 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     is_setting = codes[0] < COMPOUND and datatype != "kv"
     if len(codes) == 1 and (is_setting or function in _SUMMARIES):
         constant = Omission(
-            f"the argument of {function}", int(unexpected.sum()), f"always {example}", _REMEDY
+            f"the argument of {function}",
+            int(unexpected.sum()),
+            f"always {example}",
+            _REMEDY,
+            name=name_doubt("unused-argument", function),
         )
-        return replace(history, account=history.account + Account(left_out=(constant,))), ()
+        return replace(history, account=history.account + Account(left_out=(constant,)))
     keys, arguments = _split_arguments(history, takes_no_value)
     not_failed = history.outcome != FAIL
     all_name_an_object = (
@@ -82,9 +86,8 @@ def infer_keys(history: History, specification: Specification) -> tuple[History,
     if not all_name_an_object or names_the_caller:
         problem = f"{function} takes no argument, but was called with {example}"
         raise history.error_at(row, problem, fix=_REMEDY)
-    warning = f"the argument of {function}, such as {example}, is read as the key"
     account = history.account + Account(guesses=(Guess("key", "the argument"),))
-    return replace(history, key=keys, argument=arguments, account=account), (warning,)
+    return replace(history, key=keys, argument=arguments, account=account)
 
 
 def _mark_calls_without_value(history: History, functions: Collection[Function]) -> npt.NDArray[np.bool_]:

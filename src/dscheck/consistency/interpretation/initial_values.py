@@ -17,6 +17,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
+from dscheck.histories.accounting import with_account
 from dscheck.histories.history import APPEND, DELETE, OK, READ, WRITE, History
 from dscheck.histories.values import Codes, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
@@ -62,8 +63,8 @@ def check_initial_option(
         raise DscheckError(f"this {datatype} {problem}, so {option} has no effect: leave it out")
 
 
-def apply_initial_value(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    """Give the history the specification's initial value; return the history and any warning.
+def apply_initial_value(history: History, specification: Specification) -> History:
+    """Give the history the specification's initial value.
 
     Raises DscheckError if the value looks like a map with one value per key.
     """
@@ -75,12 +76,14 @@ def apply_initial_value(history: History, specification: Specification) -> tuple
         inferred = Account(guesses=(Guess("initial", "any balances that fit the reads"),))
         history = replace(history, account=history.account + inferred)
     if same(initial, declared):
-        return history, ()
-    warning = (
+        return history
+    if declared is None:
+        return history.with_initial(initial)
+    assumption = (
         f"the history declares the initial value {format_literal(declared)}; it is checked with "
         f"{format_literal(initial)}, as requested"
     )
-    return history.with_initial(initial), () if declared is None else (warning,)
+    return with_account(history.with_initial(initial), assumptions=[assumption])
 
 
 def _find_initial_value(specification: Specification, declared: Any) -> Any:

@@ -19,7 +19,7 @@ from dscheck.common.account import Account, Guess
 from dscheck.common.option_names import format_option
 from dscheck.consistency.operation_formatting import format_location, format_process
 from dscheck.histories.alternatives import with_alternatives
-from dscheck.histories.history import FAIL, OK, Alternative, History
+from dscheck.histories.history import FAIL, INFO, OK, Alternative, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification
@@ -29,6 +29,7 @@ OWNER_GUESS: Final = Guess("the argument of acquire", "the owner")
 _NAME_OF_LOCK: Final = Alternative(
     "the arguments, which are read as the owners of one lock",
     "if they are, record them as the process, or leave them out; if they name locks, record them as `key`",
+    name="lock-arguments",
 )
 
 
@@ -76,21 +77,20 @@ def has_tokens(history: History) -> bool:
     return bool((tokens < COMPOUND).any()) or any(type(atom) is int for atom in atoms)
 
 
-def warn_of_foreign_release(history: History, specification: Specification) -> tuple[str, ...]:
-    """Return a warning if a process released a lock more often than it acquired it."""
-    # `beginning` is true if the lock is held at the start. Its holder then releases it without an acquire.
-    if specification.name not in _LOCKS or specification.beginning:
-        return ()
+def describe_foreign_release(history: History) -> str:
+    """Return why a process may have released the lock of another; empty if none can have."""
+    releases = history.calls("release") & (history.outcome == OK)
+    if (history.argument[releases] != NIL).all():  # whoever has the token is the owner
+        return ""
     rows, held = _count_holds(history)
-    foreign = rows[held < 0]
-    if not len(foreign):
-        return ()
-    row = int(foreign[0])
-    process = format_process(history.values.value(int(history.process[row])))
-    return (
-        f"{process} released a lock that it had not acquired ({format_location(history, row)}): "
-        f"if only the owner may release it, use {format_option('model', 'owned-lock')}",
-    )
+    if len(foreign := rows[held < 0]):
+        row = int(foreign[0])
+        process = format_process(history.values.value(int(history.process[row])))
+        return f"{process} released a lock that it had not acquired, at {format_location(history, row)}"
+    # After a timeout, the count may be too high: a release that is repeated may free the next holder's lock.
+    if np.isin(history.process[history.outcome == INFO], history.process[releases]).any():
+        return "a process whose call timed out may have released the lock of another"
+    return ""
 
 
 def suggest_reentrant_lock(history: History, name: str, rows: Sequence[int]) -> tuple[str, ...]:

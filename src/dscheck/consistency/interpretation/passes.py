@@ -28,8 +28,8 @@ from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation import datatypes, excerpts, final_reads, sizes, swaps
-from dscheck.consistency.interpretation.acknowledgements import normalise_results, warn_of_untaken_element
-from dscheck.consistency.interpretation.counter_results import warn_of_echoes
+from dscheck.consistency.interpretation.acknowledgements import normalise_results, report_untaken_elements
+from dscheck.consistency.interpretation.counter_results import report_echoes
 from dscheck.consistency.interpretation.extras import leave_out_extras
 from dscheck.consistency.interpretation.function_names import canonicalise_functions, rename_functions
 from dscheck.consistency.interpretation.implicit_keys import infer_keys
@@ -42,7 +42,6 @@ from dscheck.consistency.interpretation.initial_values import (
 from dscheck.consistency.interpretation.locks import (
     drop_owner_arguments,
     has_owner_arguments,
-    warn_of_foreign_release,
 )
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
@@ -96,7 +95,7 @@ class Decisions:
     is_guessed: bool = False
     """Whether neither the user nor the input names the data type."""
     account: Account = field(default_factory=Account)
-    """The options `strict` and `allow_vacuous`, and the guesses and assumptions behind the decisions."""
+    """The options about doubts, and the guesses and assumptions behind the decisions."""
 
     @property
     def is_initial_unknown(self) -> bool:
@@ -139,7 +138,6 @@ class Interpretation:
     left_out_options: Mapping[int, LeftOutOption] = field(default_factory=dict)
     """By the key's value code, the options such as `ttl` that were removed, and may explain a violation
     there."""
-    warnings: tuple[str, ...] = ()
 
     @property
     def has_exact_booleans(self) -> bool:
@@ -430,25 +428,16 @@ def _normalise_results(interpretation: Interpretation) -> Interpretation:
     return _for_specification(normalise)(interpretation)
 
 
-def _for_specification(step: Callable[[History, Specification], tuple[History, tuple[str, ...]]]) -> Pass:
-    """Make a pass of a function that returns a changed history and warnings. Transactions skip it."""
+def _for_specification(step: Callable[[History, Specification], History]) -> Pass:
+    """Make a pass of a function that returns a changed history. Transactions skip it."""
 
     def run_pass(interpretation: Interpretation) -> Interpretation:
-        if interpretation.decisions.specification is None:
+        specification = interpretation.decisions.specification
+        if specification is None:
             return interpretation
-        history, warnings = step(interpretation.history, interpretation.decisions.specification)
-        return replace(interpretation, history=history, warnings=(*interpretation.warnings, *warnings))
+        return replace(interpretation, history=step(interpretation.history, specification))
 
     return run_pass
-
-
-def _warn_of_echoes(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    return history, warn_of_echoes(history, specification)
-
-
-def _warn_of_mistakes(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
-    untaken = warn_of_untaken_element(history, specification)
-    return history, (*untaken, *warn_of_foreign_release(history, specification))
 
 
 def _check_shapes(interpretation: Interpretation) -> Interpretation:
@@ -460,9 +449,9 @@ _VALUE_PASSES: Final = (
     _for_specification(infer_keys),
     _check_shapes,
     _for_specification(apply_initial_value),
-    _for_specification(_warn_of_echoes),
+    _for_specification(report_echoes),
     _normalise_results,
-    _for_specification(_warn_of_mistakes),
+    _for_specification(report_untaken_elements),
 )
 """The passes that change only `history`, and leave `recorded` as it is."""
 PASSES: Final = (

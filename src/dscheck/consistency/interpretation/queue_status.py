@@ -56,9 +56,21 @@ def drop_status_calls(history: History, specified: Collection[str] = ()) -> Hist
     clears = int((dropped & _mark_clearing(history) & (history.outcome == OK)).sum())
     count = int(dropped.sum()) - clears
     omissions = (
-        count_omission(count, "call", "not in the data type", qualifier=f" of {', '.join(names)}"),
         count_omission(
-            clears, "call", "it may clear the queue", qualifier=" of empty", remedy=_REMEDY, may_hide=True
+            count,
+            "call",
+            "not in the data type",
+            qualifier=f" of {', '.join(names)}",
+            name="queue-status-calls",
+        ),
+        count_omission(
+            clears,
+            "call",
+            "it may clear the queue",
+            qualifier=" of empty",
+            remedy=_REMEDY,
+            may_hide=True,
+            name="unknown-function:empty",
         ),
     )
     account = history.account + Account(left_out=tuple(omission for omission in omissions if omission.count))
@@ -132,7 +144,11 @@ def resolve_membership_tests(history: History, specified: Collection[str]) -> Hi
         return history
     count = int(dropped.sum())
     reason = "that a key exists is not checked" if is_store else "not in the data type"
-    account = Account(left_out=(count_omission(count, "use", reason, qualifier=" of the operator in"),))
+    account = Account(
+        left_out=(
+            count_omission(count, "use", reason, qualifier=" of the operator in", name="membership-tests"),
+        )
+    )
     return renumber_positions(replace(select_rows(history, ~dropped), account=history.account + account))
 
 

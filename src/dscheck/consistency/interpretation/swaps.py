@@ -24,7 +24,7 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Account, Guess
+from dscheck.common.account import Account, Guess, name_doubt
 from dscheck.common.option_names import format_option
 from dscheck.consistency.definitions.register_functions import CAS
 from dscheck.consistency.groups import Rows
@@ -102,7 +102,14 @@ def translate_puts_if_absent(history: History, names: list[str]) -> History:
     )
     if not is_clear:
         remedy = "record the value that it found, or whether it wrote as true or false"
-        history = with_alternatives(history, Alternative(f"the meaning of the results of {names[0]}", remedy))
+        history = with_alternatives(
+            history,
+            Alternative(
+                f"the meaning of the results of {names[0]}",
+                remedy,
+                name=name_doubt("ambiguous-results", names[0]),
+            ),
+        )
     argument = history.argument.copy()
     found = np.where(is_done & ~has_flags, history.result, NIL)
     for row in np.flatnonzero(is_put & (found != NIL)).tolist():  # it leaves the value as it is
@@ -185,6 +192,6 @@ def _suspect_other_meaning(name: str) -> Alternative:
     plain, conditional = (format_option("functions", f"{name}={function}") for function in ("write", CAS))
     return Alternative(
         f"the results of {name}, which are read as previous values, although none was written",
-        f"if they only acknowledge the call, use {plain}; if it compares, use {conditional}; if neither, use "
-        + format_option("allow_vacuous", "True"),
+        f"if they only acknowledge the call, use {plain}; if it compares, use {conditional}",
+        name=name_doubt("ambiguous-results", name),
     )

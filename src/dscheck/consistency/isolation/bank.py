@@ -100,17 +100,15 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
     invariants = BANK_LEVELS if levels is None else [name for name in levels if name in BANK_LEVELS]
     for name in invariants:
         anomalies = tuple(filter(None, violations[name]))
-        results.append(
-            LevelResult(
-                level=name,
-                verdict=choose_verdict(anomalies, why_incomparable),
-                covered=plural(len(balances), "read"),
-                algorithm=_ALGORITHM,
-                anomalies=anomalies,
-                warnings=() if anomalies else why_incomparable,
-                seconds=time.process_time() - start,
-            )
+        result = LevelResult(
+            level=name,
+            verdict=choose_verdict(anomalies, why_incomparable),
+            covered=plural(len(balances), "read"),
+            algorithm=_ALGORITHM,
+            anomalies=anomalies,
+            seconds=time.process_time() - start,
         )
+        results.append(with_undecided_reasons(result, why_incomparable))
     isolation_levels = [name for name in LEVELS if levels is None or name in levels]
     reasons = why_incomparable if balances else ()  # without reads, there is no total to question
     if completed_reads:
@@ -158,7 +156,14 @@ def _report_unused_reads(history: History, used: Sequence[int]) -> Account:
     rows = np.setdiff1d(_find_ok_reads(history), np.array(used, np.int64))
     remedy = "record a map from account to balance"
     may_hide_violation = bool((history.result[rows] != NIL).any())
-    omission = Omission(plural(len(rows), "read"), len(rows), "without balances", remedy, may_hide_violation)
+    omission = Omission(
+        plural(len(rows), "read"),
+        len(rows),
+        "without balances",
+        remedy,
+        may_hide_violation,
+        name="reads-without-balances",
+    )
     return Account(left_out=(omission,) if len(rows) else ())
 
 

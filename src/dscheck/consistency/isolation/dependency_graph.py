@@ -14,11 +14,12 @@ cached. A level that forbids a shape with real time also forbids it with session
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from dscheck import _engine
+from dscheck.common.account import Omission
 from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.verdict import Verdict
@@ -31,6 +32,7 @@ from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,
     choose_verdict,
+    with_left_out,
     with_undecided_reasons,
 )
 from dscheck.consistency.reasons import Reason, Remedy, reword
@@ -131,12 +133,11 @@ class DependencyGraph:
             covered=self.covered,
             algorithm=_ALGORITHM,
             anomalies=tuple(_deduplicate(violations)),
-            warnings=tuple(dict.fromkeys([*reasons, *self.warnings])),
             vacuous=verdict is Verdict.HOLDS and not self.read_count,
             interrupted=self.explainer.abort_reason == INTERRUPT_REASON,
             seconds=time.process_time() - start,
         )
-        return with_undecided_reasons(result, reasons)
+        return with_undecided_reasons(with_left_out(result, self._iter_omissions()), reasons)
 
     def depends_on_order(self, name: str) -> bool:
         level = LEVELS[name]
@@ -232,16 +233,19 @@ class DependencyGraph:
         count = len(self.dependencies.facts.rows) - 1  # without the initial transaction
         return f"{plural(count, 'transaction')}, {plural(self.read_count, 'read')}, {plural(keys, 'key')}"
 
-    @property
-    def warnings(self) -> list[str]:
+    def _iter_omissions(self) -> Iterator[Omission]:
         keys, partial = _Coverage(*self.dependencies.coverage).keys, self.partially_ordered_keys
-        warnings = []
         if not self.read_count:
-            warnings.append("no read of a single key was checked; only predicate reads, if any, were")
+            yield Omission("reads of single keys", 1, "there are none", ignored=True, name="no-reads")
         if partial:
             scope = f" on {partial:,} of {keys:,} keys" if keys > 1 else ""
-            warnings.append(f"no read shows the order of some writes{scope}")
-        return warnings
+            yield Omission(
+                f"the order of some writes{scope}",
+                partial,
+                "no read shows it",
+                ignored=True,
+                name="unordered-writes",
+            )
 
 
 def _describe_gaps(dependencies: _engine.Dependencies, reads: int) -> list[str]:

@@ -33,7 +33,7 @@ from dscheck.consistency.isolation.transactions import (
     get_micro_kinds,
     require_micro_operations,
 )
-from dscheck.consistency.level_result import Anomaly, LevelResult, with_undecided_reasons
+from dscheck.consistency.level_result import Anomaly, LevelResult, with_remark, with_undecided_reasons
 from dscheck.consistency.linearizability.transactions import find_obstacle
 from dscheck.consistency.operation_formatting import cite, format_size
 from dscheck.consistency.reasons import Reason, Remedy
@@ -98,7 +98,7 @@ def decide_by_serial_order(
     """The strongest level is searched first, since a serial order for it proves all weaker ones too."""
     by_level = {result.level: result for result in propagate_verdicts(results.values(), IMPLICATIONS)}
     if reason := find_obstacle(history):
-        return _warn_undecided(by_level, reason)
+        return _explain_undecided(by_level, reason)
     work_limit = WorkLimit.unless_timed(_DEFAULT_SEARCH_SECONDS, budget.seconds_left)
     for level, object_level in _SINGLE_OBJECT_LEVELS.items():
         implied = {level, *collect_implied(level, IMPLICATIONS)}
@@ -110,7 +110,7 @@ def decide_by_serial_order(
         with work_limit:
             serial = _search_serial_order(history, level, budget.remaining())
         if serial.verdict is Verdict.UNDECIDED:
-            return _warn_undecided(by_level, f"no serial order was found: {serial.covered}")
+            return _explain_undecided(by_level, f"no serial order was found: {serial.covered}")
         updated = {**by_level, level: serial}
         by_level = {result.level: result for result in propagate_verdicts(updated.values(), IMPLICATIONS)}
     return {name: by_level[name] for name in results}
@@ -148,11 +148,9 @@ def _reword(history: History, anomaly: Anomaly) -> Anomaly:
     return replace(anomaly, witness=replace(anomaly.witness, sentence=sentence))
 
 
-def _warn_undecided(results: Mapping[str, LevelResult], warning: str) -> dict[str, LevelResult]:
+def _explain_undecided(results: Mapping[str, LevelResult], reason: str) -> dict[str, LevelResult]:
     return {
-        name: replace(result, warnings=(*result.warnings, warning))
-        if result.verdict is Verdict.UNDECIDED
-        else result
+        name: with_remark(result, reason) if result.verdict is Verdict.UNDECIDED else result
         for name, result in results.items()
     }
 

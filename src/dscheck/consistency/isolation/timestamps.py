@@ -34,7 +34,14 @@ from dscheck.common.formatting import plural
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.timestamped_levels import LEVELS
-from dscheck.consistency.level_result import Anomaly, Edge, LevelResult, Witness, choose_verdict
+from dscheck.consistency.level_result import (
+    Anomaly,
+    Edge,
+    LevelResult,
+    Witness,
+    choose_verdict,
+    with_undecided_reasons,
+)
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import APPEND, FAIL, MICRO_KINDS, NEVER, READ, WRITE, History
@@ -156,16 +163,16 @@ def _check_level(history: History, level: str) -> LevelResult:
         reasons.append(Reason("the history has no real-time order between sessions", Remedy.RECORD_TIMES))
     # Without reads, only conflicts between writers, or their order in a session or in time, can be wrong.
     compares_writers = transactions > 1 and level != "timestamped-serializable"
-    return LevelResult(
+    result = LevelResult(
         level=level,
         verdict=choose_verdict(anomalies, reasons),
         covered=f"{plural(transactions, 'transaction')} with timestamps, {plural(reads, 'read')}",
         algorithm=_ALGORITHM,
         anomalies=anomalies,
-        warnings=tuple(reasons),
         vacuous=not (reads or compares_writers or anomalies or reasons),
         seconds=time.process_time() - start,
     )
+    return with_undecided_reasons(result, reasons)
 
 
 def _has_ties(history: History, *, reads_at_start: bool) -> bool:

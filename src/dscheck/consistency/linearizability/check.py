@@ -42,7 +42,7 @@ from dscheck.consistency.level_result import (
     undecided_if_violated,
 )
 from dscheck.consistency.linearizability import positions, prelude, realtime
-from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION, explain_unfalsifiable
+from dscheck.consistency.linearizability.falsifiability import explain_unfalsifiable
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.history import History
@@ -88,7 +88,7 @@ def check(
 
 
 def check_interpreted(interpretation: Interpretation, level: str, limits: Limits) -> list[LevelResult]:
-    history, warnings = interpretation.history, interpretation.warnings
+    history = interpretation.history
     specification = interpretation.decisions.specification or build_specification(history)
     if limits.memory is not None and limits.memory < 0:
         raise DscheckError(f"the memory limit must not be negative, but is {limits.memory} bytes")
@@ -119,8 +119,6 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
         if not (reason or is_initial_unknown or is_own(specification)):
             steps = reading if interpretation.history.micro is None else interpretation.history
             reason = explain_unread_writes(steps, specification.name)
-        if reason == NO_OBSERVATION:
-            checked = replace(checked, warnings=(*checked.warnings, reason))
         return mark_untested(checked, reason)
 
     def search(reading: History) -> LevelResult:
@@ -137,24 +135,20 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
 
     result = run(history)
     if result.verdict is Verdict.VIOLATED and not interpretation.has_exact_booleans:
-        result, reading_warnings = _recheck_other_readings(result, history, specification, run)
-        warnings += reading_warnings
-    result = replace(result, warnings=(*warnings, *result.warnings))
+        result = _recheck_other_readings(result, history, specification, run)
     # A partial history lacks some writers, whose operations might explain the violation.
     return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result]
 
 
 def _recheck_other_readings(
     result: LevelResult, history: History, specification: Specification, run: Callable[[History], LevelResult]
-) -> tuple[LevelResult, tuple[str, ...]]:
+) -> LevelResult:
     """Check a violated history again, if its results may mean something else.
 
-    For example, `add(1) -> true` may mean that the element was new, or only that the call succeeded. Return
-    the final result and any warnings.
+    For example, `add(1) -> true` may mean that the element was new, or only that the call succeeded.
     """
     if (lenient := treat_true_as_acknowledgement(history, specification)) is not None:
-        lenient_history, warnings = lenient
-        return run(lenient_history), warnings
+        return run(lenient)
     return get_exact_type(specification).recheck(result, history, run)
 
 

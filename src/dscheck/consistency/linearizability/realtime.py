@@ -39,6 +39,7 @@ from dscheck.consistency.level_result import (
     Witness,
     format_extent,
     with_coverage,
+    with_note,
     with_remark,
 )
 from dscheck.consistency.linearizability import explanations, positions, recording_mistakes, witness
@@ -141,8 +142,7 @@ def _check_tie_orders(
         if result.verdict is Verdict.HOLDS:
             return result
     if verdicts == {Verdict.VIOLATED} and pairs.is_enumerable:
-        note = f"{_TIES}: every order of them was tried"
-        return replace(result, warnings=(*result.warnings, note))
+        return with_note(result, f"{_TIES}: every order of them was tried")
     undecided = replace(result, verdict=Verdict.UNDECIDED, anomalies=(), out_of_memory=relaxed.out_of_memory)
     reason = Reason(f"{_TIES}, and their order is unknown", Remedy.FINER_TIMES)
     return with_remark(with_coverage(undecided, relaxed), reason)

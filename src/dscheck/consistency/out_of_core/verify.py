@@ -31,7 +31,6 @@ from dscheck.consistency.doubts.vacuity import build_account
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
-    TRUNCATED_REASON,
     LevelResult,
     describe_abort,
     with_remark,
@@ -49,8 +48,6 @@ from dscheck.histories.partitioning import PartitionedHistory
 
 _DEFAULT_MEMORY_BYTES: Final = 2 << 30
 """The memory for which partitions are sized if there is no limit."""
-_MAX_WARNINGS: Final = 3
-"""Each partition reports the same problem with its own example, so only a few are kept."""
 
 
 def verify_out_of_core(
@@ -109,6 +106,8 @@ def _sum_accounts(accounts: Sequence[Account]) -> Account:
             may_hide_violation.add(single)
     return Account(
         guesses=tuple(dict.fromkeys(guess for account in accounts for guess in account.guesses)),
+        assumptions=tuple(dict.fromkeys(text for account in accounts for text in account.assumptions)),
+        untested=tuple(dict.fromkeys(doubt for account in accounts for doubt in account.untested)),
         left_out=tuple(
             replace(
                 single.with_count(count),
@@ -239,14 +238,9 @@ class _Aggregator:
         operations = plural(outcomes.total() - outcomes["failed"], "operation")
         covered = f"{plural(keys, 'key')}, {operations} in {plural(len(results), 'partition')}"
         violations = f"{violated:,} keys have violations" if violated > 1 else ""
-        # The warning of a vacuous check applies to the history only if all partitions are vacuous.
-        distinct = dict.fromkeys(text for result in results for text in result.warnings)
-        warnings = [text for text in distinct if text != NO_OBSERVATION][:_MAX_WARNINGS]
         vacuous = not reasons and all(result.vacuous for result in results)
         others = (result.untested_reason for result in results if result.untested_reason != NO_OBSERVATION)
         untested_reason = next(others, NO_OBSERVATION) if vacuous else ""
-        if untested_reason == NO_OBSERVATION:
-            warnings.append(NO_OBSERVATION)
         algorithm = "none"
         if results:
             algorithm = f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
@@ -258,7 +252,6 @@ class _Aggregator:
             covered=covered,
             algorithm=algorithm,
             anomalies=self.first_violation.level_result.anomalies if self.first_violation else (),
-            warnings=tuple(warnings),
             vacuous=vacuous,
             untested_reason=untested_reason,
             interrupted=self.abort_reason == INTERRUPT_REASON,
@@ -284,7 +277,7 @@ class _Aggregator:
         return keys, sum(violated)
 
     def _list_undecided_reasons(self) -> list[str]:
-        reasons = [self.abort_reason, TRUNCATED_REASON if self.plan.metadata.hints.get("incomplete") else ""]
+        reasons = [self.abort_reason]
         results = (result.level_result for result in self.results)
         undecided = [
             result for result in results if result.verdict is not Verdict.HOLDS and not result.anomalies

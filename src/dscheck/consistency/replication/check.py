@@ -13,12 +13,14 @@ Kafka's, are in `deliveries`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from time import perf_counter
 from typing import Final
 
+from dscheck.common.account import Omission
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import join_with_and, plural
+from dscheck.common.formatting import join_with_and
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
@@ -28,10 +30,12 @@ from dscheck.consistency.level_result import (
     LevelResult,
     mark_untested,
     undecided_if_violated,
+    with_left_out,
     with_remark,
 )
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter
 
@@ -70,7 +74,7 @@ def check_sets(history: History, levels: Sequence[str]) -> list[LevelResult]:
         history,
         levels,
         lambda level: checks[level](objects),
-        warn_of_loss=lambda: _warn_of_loss(objects, levels),
+        list_unchecked=lambda: _iter_unchecked(objects, levels),
     )
     is_ordered = any(each_set.has_ordered_adds for each_set in objects)
     reasons = {"prefix-closed": "" if is_ordered else "no add began after another was acknowledged"}
@@ -83,7 +87,9 @@ def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
     def find(level: str) -> Finding:
         return log.find_overtaken() if level == "lossless" else log.find_reorderings(per_process=True)
 
-    results = _check_each(history, levels, find, size=str(log), warn_of_loss=log.warn_of_unpolled)
+    results = _check_each(
+        history, levels, find, size=str(log), list_unchecked=partial(log.list_unpolled, are_needed=True)
+    )
     return [mark_untested(result, log.explain_untested(result.level)) for result in results]
 
 
@@ -93,13 +99,13 @@ def _check_each(
     find: Callable[[str], Finding],
     *,
     size: str = "",
-    warn_of_loss: Callable[[], tuple[str, ...]] = tuple,
+    list_unchecked: Callable[[], Iterable[Omission]] = tuple,
 ) -> list[LevelResult]:
     """Make a result of each level's finding.
 
     Args:
         size: how much was checked; by default, the number of operations.
-        warn_of_loss: returns warnings about possible losses that a pass of `lossless` does not rule out.
+        list_unchecked: returns the possible losses that a pass of `lossless` does not rule out.
             By default there are none.
     """
     results = []
@@ -112,11 +118,12 @@ def _check_each(
             covered=size or format_size(history),
             algorithm=_ALGORITHMS.get(level, "counting of successful operations"),
             anomalies=finding.anomalies,
-            warnings=warn_of_loss() if level == "lossless" and finding.verdict is Verdict.HOLDS else (),
             seconds=perf_counter() - start,
             account=history.account,
         )
         result = with_remark(result, finding.reason)
+        if level == "lossless" and finding.verdict is Verdict.HOLDS:
+            result = with_left_out(result, list_unchecked())
         # If some writers are missing from the history, they may explain a violation.
         is_partial = history.metadata.is_partial
         results.append(undecided_if_violated(result, MISSING_PARTS_REASON) if is_partial else result)
@@ -143,18 +150,18 @@ def _require_only(history: History, level: str, functions: Sequence[str]) -> Non
         )
 
 
-def _warn_of_loss(objects: list[sets.GrowOnlySet], levels: Sequence[str]) -> tuple[str, ...]:
-    """Warn of elements that no read could confirm, and of final reads that `convergent` would reject.
+def _iter_unchecked(objects: list[sets.GrowOnlySet], levels: Sequence[str]) -> Iterator[Omission]:
+    """Yield the elements that no read could confirm, and the final reads that `convergent` would reject.
 
     Unless reads are marked as final, `lossless` looks only at the last read of each set. So it can hold
     although the final read of another process lacks an element.
     """
-    warnings = []
     if count := sum(each_set.count_unconfirmed() for each_set in objects):
-        warnings.append(f"no read began after the adds of {plural(count, 'acknowledged element')}")
+        reason = "no read began after their adds"
+        yield count_omission(count, "acknowledged element", reason, name="unconfirmed-elements")
     if "convergent" not in levels and (anomalies := sets.check_convergence(objects).anomalies):
-        warnings.append(
+        reason = (
             f"{anomalies[0].witness.sentence}. The level lossless allows that: to forbid it, use "
             f"{format_option('consistency', 'convergent')}"
         )
-    return tuple(warnings)
+        yield Omission("final reads that lag", 1, reason, ignored=True, name="lagging-reads")

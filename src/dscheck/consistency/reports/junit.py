@@ -5,7 +5,7 @@ from __future__ import annotations
 from dscheck.common.report.junit import list_case_facts, render_suite
 from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.level_result import format_untested
+from dscheck.consistency.level_result import format_untested, name_untested
 from dscheck.consistency.reports.level_table import describe_coverage
 from dscheck.consistency.verification import Verification
 
@@ -31,7 +31,7 @@ def _find_problem(result: Verification, level: str) -> tuple[str, str] | None:
     if entry is None:
         return "error", result.sentence()
     if entry.verdict is Verdict.HOLDS:
-        is_untested = entry.vacuous and not result.account.allow_vacuous
+        is_untested = entry.vacuous and not (result or result.account.accepts(name_untested(level)))
         return ("error", format_untested(level, describe_coverage(entry))) if is_untested else None
     if entry.verdict is Verdict.VIOLATED:
         return "failure", entry.anomalies[0].witness.sentence if entry.anomalies else result.sentence()

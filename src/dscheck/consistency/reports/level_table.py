@@ -21,9 +21,8 @@ from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
-from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
-from dscheck.consistency.levels import MEASURING_LEVELS, NAMES, Family
-from dscheck.consistency.reasons import PossibleCause
+from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult
+from dscheck.consistency.levels import MEASURING_LEVELS
 from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.errors import shorten_words
 
@@ -61,25 +60,6 @@ def describe_coverage(result: LevelResult) -> str:
     if get_status(result) != NOT_TESTED:
         return result.covered
     return result.untested_reason or NOT_FALSIFIABLE
-
-
-def list_repeated_warnings(results: Sequence[LevelResult]) -> set[str]:
-    """Return the warnings that only repeat the status "not tested"."""
-    untested = [result for result in results if get_status(result) == NOT_TESTED]
-    repeats = {format_untested(result.level, result.untested_reason) for result in untested}
-    return repeats | {result.untested_reason for result in untested}
-
-
-def list_warnings_of_violations(results: Sequence[LevelResult]) -> list[str]:
-    """Those of the checkers of transactions and sessions only say what a pass would have left untested."""
-    with_gaps = (*NAMES[Family.TRANSACTIONS], *NAMES[Family.SESSIONS])
-    return [
-        text
-        for result in results
-        if result.verdict is Verdict.VIOLATED
-        for text in result.warnings
-        if isinstance(text, PossibleCause) or result.level.partition(":")[0] not in with_gaps
-    ]
 
 
 def summarise_others(satisfied: Sequence[str], violated: Sequence[str]) -> Iterator[Line]:

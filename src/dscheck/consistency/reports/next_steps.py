@@ -16,10 +16,7 @@ def list_next_steps(undecided: Iterable[LevelResult]) -> list[Fact]:
 
 
 def _advise(result: LevelResult) -> str:
-    if result.question:
-        accept = f"to accept the violation anyway, use {format_option('allow_vacuous', 'True')}"
-        return result.question_remedy or accept
-    return format_remedy(choose_remedy(result.remarks or result.warnings))
+    return result.question_remedy if result.question else format_remedy(choose_remedy(result.remarks))
 
 
 def format_remedy(remedy: Remedy) -> str:

@@ -73,6 +73,7 @@ MISSING_WRITES: Final = AlternativeReading(
     "a write that began before the log or ended after it",
     "to decide it, use a longer log",
     _allow_missing_writes,
+    name="writes-outside-log",
 )
 
 

@@ -11,6 +11,7 @@ With `is_initial_unknown`, the store may have had keys and store revisions befor
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from math import isinf
 from typing import Final
@@ -18,12 +19,17 @@ from typing import Final
 import numpy as np
 
 from dscheck._engine import InvalidCallError, StoreHistory
-from dscheck.common.account import Account, Doubt, Guess
+from dscheck.common.account import Account, Doubt, Guess, name_doubt
 from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.level_result import LevelResult, choose_verdict, with_undecided_reasons
+from dscheck.consistency.level_result import (
+    NOTHING_TESTED,
+    LevelResult,
+    choose_verdict,
+    with_undecided_reasons,
+)
 from dscheck.consistency.linearizability.positions import require_real_time
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.versioned_kv.witness import build_anomaly
@@ -49,6 +55,7 @@ share a revision. So it reports "leases" if it finds no order for several keys, 
 _UNTESTED: Final = Doubt.of_vacuity(
     "no result depends on a write that is known to have taken effect",
     "record reads or conditional writes, with their results",
+    name=NOTHING_TESTED,
 )
 _BEFORE_THE_LOG: Final = (
     "reads and events of revisions before the log, and counts of unlisted keys, are right"
@@ -88,18 +95,20 @@ def check(
     )
     if events := compiled.count_events():
         covered += f", {plural(events, 'watch event')}"
+    doubts: tuple[Doubt, ...] = (_UNTESTED,) if is_vacuous else ()
+    if verdict is Verdict.HOLDS and not is_vacuous:
+        doubts = tuple(_iter_untested_parts(history, store, compiled, events))
     result = LevelResult(
         level="linearizable",
         verdict=verdict,
         covered=covered,
         algorithm=_ALGORITHM,
         anomalies=tuple(anomalies),
-        warnings=() if anomalies else _warn_of_untested_parts(history, store, compiled, events),
         vacuous=is_vacuous,
         out_of_memory=outcome == "memory",
         measures={"keys": compiled.key_count, "watch events": events},
         seconds=budget.elapsed(),
-        account=history.account + replace(account, untested=(_UNTESTED,) if is_vacuous else ()),
+        account=history.account + replace(account, untested=doubts),
     )
     return with_undecided_reasons(result, undecided_reasons)
 
@@ -190,19 +199,22 @@ def _describe_expiry(store: VersionedKeyValue) -> str:
     return f"an expiry may be {early} early or {late} late"
 
 
-def _warn_of_untested_parts(
+def _iter_untested_parts(
     history: History, store: VersionedKeyValue, compiled: StoreHistory, events: int
-) -> tuple[str, ...]:
-    warnings = []
+) -> Iterator[Doubt]:
     if compiled.longest_ttl and compiled.longest_ttl <= store.tolerance and not isinf(store.tolerance):
         option = format_option("model", f"versioned-kv:tolerance={compiled.longest_ttl / 10:g}")
-        warnings.append(
-            f"no ttl exceeds the tolerance, so no key could be found to expire early; try {option}"
-        )
+        reason = "no ttl exceeds the tolerance, so no key could be found to expire early"
+        yield Doubt(reason, f"try {option}", is_vacuity=True, name="ttl-within-tolerance")
     if not events and history.calls("watch").any():
-        warnings.append("no watch delivered an event")
+        yield Doubt(
+            "no watch delivered an event",
+            "change a key while it is watched",
+            is_vacuity=True,
+            name="idle-watches",
+        )
     for function in history.functions:
         outcomes = history.outcome[history.calls(function)]
         if len(outcomes) > 1 and not (outcomes == OK).any():
-            warnings.append(f"every {function} failed or timed out")
-    return tuple(warnings)
+            reason, remedy = f"every {function} failed or timed out", "record a run in which one succeeds"
+            yield Doubt(reason, remedy, is_vacuity=True, name=name_doubt("never-succeeded", function))

@@ -48,14 +48,23 @@ def iter_version_readings(
         whole, plain = format_option("model", "versioned-kv"), format_option("model", "kv")
         remedy = f"check linearizability with {whole}, or only the values with {plain}"
         reason = "no linearization was found that explains them"
-        doubt = Omission("revisions and conditions", len(source), reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            "revisions and conditions",
+            len(source),
+            reason,
+            remedy,
+            may_hide_violation=True,
+            name="unchecked-revisions",
+        )
         yield AlternativeReading(reason, remedy, _with_revisions, (doubt,))
     store = decisions.specification
     is_rule_guessed = isinstance(store, VersionedKeyValue) and store.versions == VersionedKeyValue().versions
     if is_rule_guessed and read_zero_as_absent(interpretation.history) is not None:
         reason = "no linearization was found in which it means that the key is absent"
         remedy = f"if it does, record if_absent; if entries begin at 0, use {_format_rule('reusable')}"
-        doubt = Omission("the expected version 0", 1, reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            "the expected version 0", 1, reason, remedy, may_hide_violation=True, name="version-zero"
+        )
         yield AlternativeReading(reason, remedy, _with_zero_as_absent, (doubt,))
     guesses = (guess for result in results for guess in result.account.guesses)
     if not any((guess.name, guess.value) == ("versions", "reusable") for guess in guesses):
@@ -66,14 +75,18 @@ def iter_version_readings(
         tags, reusable = _format_rule("tags"), _format_rule("reusable")
         remedy = f"if it must, use {tags}; if a version may come back, use {reusable}"
         reason = "no linearization was found in which each stands for one value of its key"
-        doubt = Omission("the reuse of versions", 1, reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            "the reuse of versions", 1, reason, remedy, may_hide_violation=True, name="reused-versions"
+        )
         yield AlternativeReading(reason, remedy, partial(_with_versions, "tags"), (doubt,))
     # `revisions` is tried only for a history that a user's mapping function has produced.
     if source.format == "mapping" and _may_be_revisions(interpretation.history):
         revisions, tags = _format_rule("revisions"), _format_rule("tags")
         remedy = f"if they must, use {revisions}; if they are only compared, use {tags}"
         reason = "no linearization was found in which they rise with each write to the store"
-        doubt = Omission("the order of versions", 1, reason, remedy, may_hide_violation=True)
+        doubt = Omission(
+            "the order of versions", 1, reason, remedy, may_hide_violation=True, name="version-order"
+        )
         yield AlternativeReading(reason, remedy, partial(_with_versions, "revisions"), (doubt,))
 
 

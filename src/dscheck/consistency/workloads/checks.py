@@ -3,8 +3,8 @@
     the rule     the stronger level          the verdict
     violated     anything                    violated
     holds        decided                     that of the stronger level
-    holds        stopped by the work limit   holds for the rule alone, and the level is given up
-    undecided    has no work limit           that of the stronger level, with a warning
+    holds        stopped by the work limit   undecided
+    undecided    has no work limit           that of the stronger level, and the rule is listed as left out
 
 If the user names the workload, the stronger level is left out. If they request levels, those are checked.
 """
@@ -20,7 +20,7 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission, name_doubt
 from dscheck.common.limits import Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
@@ -35,6 +35,7 @@ from dscheck.consistency.level_result import (
     format_extent,
     mark_unchecked,
     undecided_if_violated,
+    with_left_out,
     with_remark,
 )
 from dscheck.consistency.levels import Family, resolve
@@ -95,9 +96,7 @@ class WorkloadChecks(HistoryChecks):
         default, *violated = super().choose_verdict_levels(results)
         stronger = next(result for result in results if result.level == default)
         levels = [default]
-        if stronger.is_given_up and stronger.verdict is Verdict.UNDECIDED:
-            levels = list(self._rule_levels)
-        elif stronger.verdict is Verdict.HOLDS:  # an apparent violation of the rule must not be dropped
+        if stronger.verdict is Verdict.HOLDS:  # an apparent violation of the rule must not be dropped
             levels += [one.level for one in results if one.level in self._rule_levels and one.question]
         return tuple(dict.fromkeys((*levels, *violated)))
 
@@ -167,7 +166,11 @@ class WorkloadChecks(HistoryChecks):
                 reason = f"it passes as the workload {name}, but fails as {rival}, which has the same calls"
                 options = " or with ".join(format_option("workload", one) for one in (name, rival))
                 doubts.append(
-                    Doubt(reason, f"verify it with {options}, where {anomalies[0].witness.sentence}")
+                    Doubt(
+                        reason,
+                        f"verify it with {options}, where {anomalies[0].witness.sentence}",
+                        name=name_doubt("other-workload", rival),
+                    )
                 )
         return tuple(doubts)
 
@@ -193,17 +196,15 @@ class WorkloadChecks(HistoryChecks):
             results = {result.level: result for result in super().check()}
         level, _ = self.choose_default_level()
         stronger = results[level]
-        if limit.is_reached and stronger.verdict is Verdict.UNDECIDED and not stronger.question:
-            warning = (
-                f"the stronger level {level} is undecided, as its search reached the default limit: search "
-                f"longer with {format_option('time')}, or check only the rule with "
-                f"{format_option('workload', self._workload.name)}"
-            )
-            results[level] = replace(stronger, is_given_up=True, warnings=(*stronger.warnings, warning))
+        if holds and limit.is_reached and stronger.verdict is Verdict.UNDECIDED and not stronger.question:
+            option = format_option("workload", self._workload.name)
+            results[level] = with_remark(stronger, f"to check only the workload's rule, use {option}")
         elif stronger.verdict is Verdict.HOLDS and not (holds or is_violated or self._find_obstacle()):
             reasons = filter(None, (result.undecided_reason or result.untested_reason for result in own))
-            warning = f"the workload's own rule is undecided: {next(reasons, NOT_FALSIFIABLE)}"
-            results[level] = replace(stronger, warnings=(*stronger.warnings, warning))
+            rule = Omission(
+                "the workload's own rule", 1, next(reasons, NOT_FALSIFIABLE), name="undecided-rule"
+            )
+            results[level] = with_left_out(stronger, [rule])
         results |= {result.level: result for result in own}
         return list(results.values())
 

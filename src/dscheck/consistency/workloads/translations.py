@@ -35,9 +35,9 @@ def doubt_nil_ids(history: History) -> History:
         return history
     remedy = "record each id, or the type :fail if a call got none"
     doubt = count_omission(
-        count, "id", "nil, which Jepsen counts as a duplicate", remedy=remedy, may_hide=True
+        count, "id", "nil, which Jepsen counts as a duplicate", remedy=remedy, may_hide=True, name="nil-ids"
     )
-    return with_account(history, left_out=[doubt], warn=False)
+    return with_account(history, left_out=[doubt])
 
 
 def doubt_rebalances(history: History) -> History:
@@ -48,6 +48,7 @@ def doubt_rebalances(history: History) -> History:
         "a rebalance between two polls of one call",
         f"verify the run's history.edn, which has :{REBALANCE_LOG}",
         change=partial(_assume_rebalances, history),
+        name="unrecorded-rebalances",
     )
     return with_alternatives(history, reading)
 

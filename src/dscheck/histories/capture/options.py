@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, name_doubt
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.capture.conditional_calls import mark_calls, resolve_outcomes, stores_or_adds
 from dscheck.histories.capture.option_effects import UNKNOWN_EFFECTS, Effect, classify_options
@@ -105,6 +105,7 @@ def without_options(
             qualifier=f" of the option {shorten_input(name)}",
             remedy=_REMEDY if effect in UNKNOWN_EFFECTS else "",
             may_hide=may_hide,
+            name=name_doubt("unused-option", name),
         )
         for (name, effect, may_hide), count in counts.items()
     )

@@ -19,7 +19,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import ParseError, Reader
-from dscheck.common.account import Guess
+from dscheck.common.account import Account, Guess
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.capture.watched_calls import CallScanner
 from dscheck.histories.errors import ErrorKind, HistoryError
@@ -183,7 +183,8 @@ def build_history(
         events=events,
         name=path.name,
         format=format,
-        hints={**(hints or {}), **({"warnings": columns["doubts"]} if columns["doubts"] else {})},
+        hints=dict(hints or {}),
+        account=Account(assumptions=tuple(columns["doubts"])),
     )
     history = with_not_found_reading(history, _as_int64(columns["error_rows"]), _as_int64(columns["errors"]))
     return _with_skipped_input(history, columns)
@@ -200,12 +201,19 @@ def _with_skipped_input(history: History, columns: Columns) -> History:
     left_out = [
         name_omission("field", unused_fields, ignored=True),
         count_omission(lines - unparsed, "line", "other loggers, or the rest of an error", ignored=True),
-        count_omission(unparsed, "line", "operations of an unknown logger", remedy=remedy, may_hide=True),
+        count_omission(
+            unparsed,
+            "line",
+            "operations of an unknown logger",
+            remedy=remedy,
+            may_hide=True,
+            name="unknown-logger",
+        ),
     ]
     if unparsed:
         # Writes may be missing, so a read of a value that no operation wrote proves no violation.
         history.hints["partial"] = True
-    return with_account(history, left_out=left_out, warn=bool(unparsed))
+    return with_account(history, left_out=left_out)
 
 
 def mark_lines(lines: npt.NDArray[np.int64], marked: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_] | None:

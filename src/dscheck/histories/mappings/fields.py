@@ -206,7 +206,9 @@ class UnreadFields:
     def omission(self) -> Omission:
         count = sum(not self._was_read(path) for path in self._dropped)
         remedy = "remove the fields that do not matter from the log"
-        return count_omission(count, "more field", "too many to examine", remedy=remedy, may_hide=True)
+        return count_omission(
+            count, "more field", "too many to examine", remedy=remedy, may_hide=True, name="too-many-fields"
+        )
 
     def _concatenate(self, parts: Mapping[int, Column]) -> Column:
         """Join the batches of a field's cells, with MISSING for the batches that lack the field."""

@@ -102,9 +102,12 @@ def _with_questions(history: History, questions: Sequence[str]) -> History:
     """Make both a pass and a violation undecided while the mapping has unanswered questions."""
     remedy = UNANSWERED_REMEDY
     causes = [f'the unanswered question "{question}"' for question in questions]
-    alternatives = (Alternative(cause, remedy) for cause in causes)
+    alternatives = (Alternative(cause, remedy, name="unanswered-questions") for cause in causes)
     omissions = [
-        Omission(cause, 1, "a guess of the mapping", remedy, may_hide_violation=True) for cause in causes
+        Omission(
+            cause, 1, "a guess of the mapping", remedy, may_hide_violation=True, name="unanswered-questions"
+        )
+        for cause in causes
     ]
     return with_account(with_alternatives(history, *alternatives), left_out=omissions)
 

@@ -214,4 +214,12 @@ def report_skipped_files(others: Sequence[Path], first_read: Path, score: Scorer
         names = ", ".join([*listed, "..."] if len(paths) > len(listed) else listed)
         remedy, ignored = "list the history's files explicitly", is_run and not may_hide
         reason = f"in the folder: {names}"
-        yield count_omission(len(paths), "file", reason, remedy=remedy, may_hide=may_hide, ignored=ignored)
+        yield count_omission(
+            len(paths),
+            "file",
+            reason,
+            remedy=remedy,
+            may_hide=may_hide,
+            ignored=ignored,
+            name="similar-files" if may_hide else "other-files",
+        )

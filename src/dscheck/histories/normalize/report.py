@@ -59,7 +59,12 @@ def list_omissions(*reports: Report) -> list[Omission]:
     dropped = sum((report.dropped for report in reports), Counter[str]())
     lines = [
         count_omission(
-            count, "line", reason, remedy=_SKIP_LINES, ignored=reason in (IGNORED, REPEATED_HEADER)
+            count,
+            "line",
+            reason,
+            remedy=_SKIP_LINES,
+            ignored=reason in (IGNORED, REPEATED_HEADER),
+            name="skipped-lines",
         )
         for reason, count in dropped.items()
     ]

@@ -26,6 +26,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption
@@ -126,14 +127,12 @@ class Stage:
         for report in reports:
             if report.hints:
                 history = replace(history, hints={**history.hints, **report.hints})
+        left_out = list_omissions(*reports)
         if not history.ordered_in_time and any(report.has_time_in_prefix for report in reports):
-            warning = (
-                "the time at the start of each line is not read; to check real-time order, read it in a "
-                f"mapping: see {format_option('draft_mapping', 'FILE')}"
-            )
-            warnings = [*history.hints.get("warnings", ()), warning]
-            history = replace(history, hints={**history.hints, "warnings": warnings})
-        return with_account(history, guesses=guesses, left_out=list_omissions(*reports))
+            option = format_option("draft_mapping", "FILE")
+            reason = f"not read; to check real-time order, read it in a mapping: see {option}"
+            left_out.append(Omission("the time at the start of each line", 1, reason, name="unread-times"))
+        return with_account(history, guesses=guesses, left_out=left_out)
 
     def _check(self, paths: Sequence[Path]) -> None:
         for path in paths:

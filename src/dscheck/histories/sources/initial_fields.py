@@ -63,7 +63,9 @@ def with_initial_fields(
         is_named_initial = _INITIAL_NAME.fullmatch(name) and value not in (None, [], {})
         if is_named_initial or keys:
             cause = f"the unused field {shorten_input(name)}, which may have initial values"
-            alternatives.append(Alternative(cause, remedy, None if is_named_initial else keys))
+            alternatives.append(
+                Alternative(cause, remedy, None if is_named_initial else keys, name="initial-field")
+            )
     return reduce(with_alternative_on_keys, dict.fromkeys(alternatives), history)
 
 

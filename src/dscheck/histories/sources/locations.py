@@ -115,10 +115,7 @@ def _rewrite_messages(history: History, rewrite: Callable[[str], str]) -> Histor
     left_out = tuple(
         replace(omission, reason=rewrite(omission.reason)) for omission in history.account.left_out
     )
-    hints = dict(history.hints)
-    if "warnings" in hints:
-        hints["warnings"] = list(map(rewrite, hints["warnings"]))
-    return replace(history, hints=hints, account=replace(history.account, left_out=left_out))
+    return replace(history, account=replace(history.account, left_out=left_out))
 
 
 @contextmanager

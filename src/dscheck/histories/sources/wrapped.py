@@ -123,7 +123,7 @@ def _load_list(document: Mapping[str, Any], path: str, report: Report) -> Rows |
     reported = [*possible_operations, INITIAL] if type(others.get(INITIAL)) is int else possible_operations
     report.left_out += [
         name_omission("field", [name for name in others if name not in reported], remedy=MAPPING_FIX),
-        replace(doubt, may_hide_violation=True),
+        replace(doubt, may_hide_violation=True, name="fields-with-operations"),
     ]
     return Rows(headers, columns, range(1, len(records) + 1), report)
 

@@ -38,7 +38,7 @@ def render_dashboard(statistics: Statistics) -> str:
     if statistics.over_time and statistics.span:
         parts += _render_charts(statistics, statistics.over_time)
     else:
-        parts += _render_no_times_warning(statistics)
+        parts += _render_lack_of_times(statistics)
     parts += _render_function_table(statistics)
     if statistics.load:
         parts += _render_load(statistics.load)
@@ -63,7 +63,7 @@ def _render_tiles(statistics: Statistics) -> Iterator[str]:
     yield f'<div class="tiles">{html}</div>'
 
 
-def _render_no_times_warning(statistics: Statistics) -> Iterator[str]:
+def _render_lack_of_times(statistics: Statistics) -> Iterator[str]:
     if statistics.concurrency is None:
         yield '<p class="warning">This format records only the session order, so latency is unknown.</p>'
     else:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.histories.alternatives import with_alternatives, with_doubts
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import Alternative, History
@@ -22,14 +22,19 @@ def with_correlations(history: History, by_header: Mapping[str, Sequence[Correla
     advise = advise_mapping if noun == "field" else partial(advise_table, history, choose_interval(by_header))
     for header, correlations in by_header.items():
         name = f"{noun} {shorten_input(header)}"
+        doubt_name = name_doubt(f"unused-{noun}", header)
         for correlation in correlations:
             cause = f"the unused {name}, which {correlation.phrase}"
-            explanations = _iter_explanations(history, correlation, cause, advise(header, correlation))
+            explanations = _iter_explanations(
+                history, correlation, cause, advise(header, correlation), doubt_name
+            )
             history = with_alternatives(history, *explanations)
         if hiding := [correlation for correlation in correlations if correlation.may_hide]:
             reason, remedy = f"not used, but {hiding[0].phrase}", advise(header, hiding[0])
             field_names = (header,) if noun == "field" else ()
-            doubt = Omission(name, 1, reason, remedy, may_hide_violation=True, field_names=field_names)
+            doubt = Omission(
+                name, 1, reason, remedy, may_hide_violation=True, field_names=field_names, name=doubt_name
+            )
             # the doubt can be cleared only if each of its reasons has a reading to check
             clearing = [correlation.cleared_by for correlation in hiding if correlation.cleared_by]
             history = with_doubts(history, [doubt], *(clearing if len(clearing) == len(hiding) else ()))
@@ -37,11 +42,11 @@ def with_correlations(history: History, by_header: Mapping[str, Sequence[Correla
 
 
 def _iter_explanations(
-    history: History, correlation: Correlation, cause: str, remedy: str
+    history: History, correlation: Correlation, cause: str, remedy: str, name: str
 ) -> Iterator[Alternative]:
     if correlation.affected is not None:
         # None stands for all keys, since a transaction has no single key.
         keys = frozenset(history.key[correlation.affected].tolist()) if history.micro is None else None
-        yield Alternative(cause, remedy, keys)
+        yield Alternative(cause, remedy, keys, name=name)
     if correlation.explained_by is not None:
-        yield Alternative(cause, remedy, change=correlation.explained_by)
+        yield Alternative(cause, remedy, change=correlation.explained_by, name=name)

@@ -25,6 +25,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from dscheck import _engine
+from dscheck.common.account import Omission
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits
 from dscheck.common.verdict import Verdict
@@ -52,6 +53,7 @@ from dscheck.consistency.level_result import (
     Anomaly,
     LevelResult,
     choose_verdict,
+    with_left_out,
     with_undecided_reasons,
 )
 from dscheck.consistency.operation_formatting import format_value
@@ -119,7 +121,6 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         covered=transactions.covered,
         algorithm=_ALGORITHMS[level.base],
         anomalies=anomalies,
-        warnings=tuple(gaps),
         vacuous=verdict is Verdict.HOLDS and not transactions.read_count,
         interrupted=interrupted,
         seconds=time.process_time() - start,
@@ -138,7 +139,18 @@ def _qualify_read_uncommitted(
         if atomic.verdict is Verdict.HOLDS:
             return replace(result, implied_by=atomic.level)
     if transactions.shows_write_order:
-        return replace(result, warnings=("G0 was checked only for writes whose order a read shows",))
+        return with_left_out(
+            result,
+            [
+                Omission(
+                    "G0 for some writes",
+                    1,
+                    "no read shows their order",
+                    ignored=True,
+                    name="unordered-writes",
+                )
+            ],
+        )
     return replace(result, vacuous=True, untested_reason=_G0_UNTESTED)
 
 

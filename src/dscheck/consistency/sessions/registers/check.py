@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
@@ -29,6 +30,7 @@ from dscheck.consistency.level_result import (
     LevelResult,
     describe_abort,
     mark_unchecked,
+    merge_accounts,
 )
 from dscheck.consistency.levels import IMPLICATIONS
 from dscheck.consistency.sessions import by_linearizability
@@ -149,7 +151,7 @@ def _combine_preset_results(
         remarks=representative.remarks,
         algorithm="; ".join(dict.fromkeys(result.algorithm for result in results)),
         anomalies=anomalies or (joint.anomalies if joint else ()),
-        warnings=tuple(dict.fromkeys(text for result in results for text in result.warnings)),
+        account=Account() if verdict is Verdict.VIOLATED else merge_accounts(Account(), results),
         vacuous=is_vacuous,
         untested_reason=part_results[0].untested_reason if is_vacuous else "",
         interrupted=any(result.interrupted for result in results),

@@ -17,16 +17,16 @@ If the two worlds disagree, the level is undecided.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 
 from dscheck import _engine
-from dscheck.common.formatting import plural
+from dscheck.common.account import Omission
 from dscheck.consistency.definitions.bounds import BoundedLevel
 from dscheck.consistency.definitions.register_functions import CAS
-from dscheck.consistency.level_result import format_untested
 from dscheck.consistency.sessions.accesses import (
     PENDING,
     IntArray,
@@ -38,6 +38,7 @@ from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.registers import contradictions
 from dscheck.consistency.sessions.untested import AccessPattern
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.history import FAIL, READ, History
 
 
@@ -178,28 +179,36 @@ class PossibleWorlds:
         is_failed = np.repeat(failed, np.diff(micro.offsets))
         return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != READ)).any())
 
-    def list_warnings(self, level: BoundedLevel, untested_reason: str) -> tuple[str, ...]:
-        counts, warnings = self.counts, []
+    def iter_omissions(self) -> Iterator[Omission]:
+        """Yield what the history does not show. That is its scope, so no row is a doubt."""
+        counts, omit = self.counts, partial(count_omission, ignored=True)
         if counts["reads"] and counts["writes"]:
             written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])
             if unwritten := counts["keys"] - len(written):
-                warnings.append(f"no write was recorded for {unwritten:,} of {plural(counts['keys'], 'key')}")
+                yield omit(unwritten, "key", "no write was recorded", name="unwritten-keys")
         if counts["sessions"] == 1:
-            warnings.append("the history has only one process, so no anomaly between processes was possible")
-        if untested_reason:
-            warnings.append(format_untested(str(level), untested_reason))
-        ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
+            yield Omission(
+                "anomalies between processes",
+                1,
+                "the history has only one process",
+                ignored=True,
+                name="one-process",
+            )
         if count := len(self.thin_air):
-            warnings.append(f"{plural(count, 'read')} returned a value that was never written")
-        if ambiguous_reads > 0:
-            reads = plural(ambiguous_reads, "read")
-            warnings.append(f"{reads} may have seen any of several writes of the same value")
+            yield omit(count, "read", "returned a value that was never written", name="thin-air-reads")
+        if (count := len(self.ambiguous) - self.accesses.failed_comparisons) > 0:
+            yield omit(
+                count, "read", "may have seen any of several writes of the same value", name="ambiguous-reads"
+            )
         if count := self.accesses.failed_comparisons:
-            calls = plural(count, "compare-and-set")
-            warnings.append(f"{calls} failed the comparison, which does not reveal the current value")
+            yield omit(
+                count,
+                "compare-and-set",
+                "failed the comparison, which does not reveal the current value",
+                name="failed-comparisons",
+            )
         if count := counts["contradictory"]:
-            warnings.append(f"{plural(count, 'key')} with a contradictory version order")
-        return tuple(warnings)
+            yield omit(count, "key", "with a contradictory version order", name="contradictory-order")
 
     def explain_untested(self, level: BoundedLevel) -> str:
         """Return what the history lacks to test this level; empty if it lacks nothing."""

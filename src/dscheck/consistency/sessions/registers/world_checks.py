@@ -26,6 +26,7 @@ from dscheck.consistency.level_result import (
     Finding,
     LevelResult,
     mark_untested,
+    with_left_out,
     with_remark,
 )
 from dscheck.consistency.linearizability.recording_mistakes import suggest_cause
@@ -72,11 +73,11 @@ def check_in_worlds(
         covered=f"{covered} {scope}",
         algorithm=checker.algorithm,
         anomalies=anomalies,
-        warnings=worlds.list_warnings(level, untested_reason),
         measures=measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(with_remark(result, reason), untested_reason)
+    result = with_left_out(with_remark(result, reason), worlds.iter_omissions())
+    return mark_untested(result, untested_reason)
 
 
 def _run_in_worlds(

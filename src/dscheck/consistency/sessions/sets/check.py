@@ -69,12 +69,8 @@ def check(
     ]
     if not unproved or (lenient := treat_true_as_acknowledgement(history, Set())) is None:
         return results
-    lenient_history, warnings = lenient
-    retried = dict(zip(unproved, _check_levels(lenient_history, unproved, implications, budget), strict=True))
-    return [
-        replace(retried[name], warnings=(*warnings, *retried[name].warnings)) if name in retried else result
-        for name, result in zip(levels, results, strict=True)
-    ]
+    retried = dict(zip(unproved, _check_levels(lenient, unproved, implications, budget), strict=True))
+    return [retried.get(name, result) for name, result in zip(levels, results, strict=True)]
 
 
 def _check_levels(

@@ -80,10 +80,10 @@ def _detach_hash_reads(history: History) -> History:
     texts = [values.code(f"hash {values.value(int(code))}") for code in hashes]
     value[reads] = np.array(texts, np.int64)[hash_index]
     history.hints["notes"]["reads of hashes"] = len(reads)
-    hashes_read = count_omission(len(reads), "read", "of a hash whose writer may be in a missing file")
-    return with_account(
-        replace(history, micro=replace(micro, value=value)), left_out=[hashes_read], warn=False
+    hashes_read = count_omission(
+        len(reads), "read", "of a hash whose writer may be in a missing file", name="unknown-writers"
     )
+    return with_account(replace(history, micro=replace(micro, value=value)), left_out=[hashes_read])
 
 
 def _follows_own_write(micro: MicroOperations) -> npt.NDArray[np.bool_]:

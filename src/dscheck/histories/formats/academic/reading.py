@@ -50,7 +50,7 @@ def read_academic(name: str, paths: Sequence[Path], *, binary: bool = False) -> 
     hints = {"datatype": "rw-register" if columns["micro_ends"] else columns["datatype"], "notes": counts}
     hints = {hint: value for hint, value in hints.items() if value}
     history = build_history(columns, path=paths[0], format=name, hints=hints)
-    return with_account(history, left_out=left_out, warn=False)
+    return with_account(history, left_out=left_out)
 
 
 def read_transactions_from_zero(name: str, paths: Sequence[Path], *, binary: bool = False) -> History:

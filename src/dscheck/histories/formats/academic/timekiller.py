@@ -81,7 +81,7 @@ def read(path: Path, *, initial: int | None = None) -> History:
     history = builder.build()
     others = dict.fromkeys(name for _, fields in transactions for name in fields if name not in _USED_FIELDS)
     guesses = guess_initial_value(history) if initial is None else []
-    return with_account(history, guesses=guesses, left_out=[name_omission("field", others)], warn=False)
+    return with_account(history, guesses=guesses, left_out=[name_omission("field", others)])
 
 
 def _parse_transactions(path: Path) -> Iterator[_Transaction]:

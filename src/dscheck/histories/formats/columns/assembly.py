@@ -62,7 +62,7 @@ _ROW_READERS: Final = {
 
 
 def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -> History:
-    """Build the history from parsed cells, and add its doubts, warnings and account.
+    """Build the history from parsed cells, and add its alternative readings and its account.
 
     Args:
         table: the table as it was loaded, before the `dropped` rows that are no operations were removed.
@@ -88,8 +88,7 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
             nulls = results.cells.take((cells.value == NIL) & ~cells.functions.mark_value_arguments())
             parse = partial(schema.table.syntax.parse_initial, results.cells.types, set(nulls.distinct))
             history = replace(history, parse_initial=parse)
-    if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
-        history = replace(history, hints={**history.hints, "warnings": warnings})
+    history = with_account(history, assumptions=_iter_assumptions(schema, history))
     if columns := _collect_unused(schema):
         lines, ignored = cells.lines[operations.owners], _list_ignored_ttl_headers(table)
         history = with_unused_columns(history, columns, lines, ignored=ignored, named=table.named)
@@ -121,7 +120,9 @@ def _doubt_missing_results(schema: Schema, history: History) -> History:
     remedy = ColumnRemedy(
         f"name it with {format_option('columns', 'result=...')}, or use {format_option('columns', 'result=')}"
     )
-    return with_alternatives(history, Alternative("the lack of a column for the results", remedy))
+    return with_alternatives(
+        history, Alternative("the lack of a column for the results", remedy, name="no-result-column")
+    )
 
 
 def _separate_overlaps(schema: Schema, history: History) -> History:
@@ -209,11 +210,15 @@ def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
         is_similar |= column.cells.take(rows).map(lambda cell: normalise_cell(cell) in functions, np.bool_)
     similar = rows[is_similar]
     remedy = f"skip them with {format_option('ignore_lines', 'REGEX')}"
-    yield count_omission(count - len(similar), "row", "without an operation", remedy=remedy)
+    yield count_omission(
+        count - len(similar), "row", "without an operation", remedy=remedy, name="rows-without-operation"
+    )
     if len(similar):
         reason = f"a function in another field, first on line {table.lines[int(similar[0])]:,}"
         remedy = f"read them with a mapping, or {remedy}"
-        yield count_omission(len(similar), "row", reason, remedy=remedy, may_hide=True)
+        yield count_omission(
+            len(similar), "row", reason, remedy=remedy, may_hide=True, name="rows-in-other-layout"
+        )
 
 
 def _iter_omissions(schema: Schema, operations: Operations, history: History) -> Iterator[Omission]:
@@ -229,11 +234,16 @@ def _iter_omissions(schema: Schema, operations: Operations, history: History) ->
         if schema.table.is_from_mapping:
             remedy = "give each operation a process or times"
         yield Omission(
-            "the order of the rows", 1, "no column is the process or a time", remedy, may_hide_violation=True
+            "the order of the rows",
+            1,
+            "no column is the process or a time",
+            remedy,
+            may_hide_violation=True,
+            name="unordered-rows",
         )
 
 
-def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
+def _iter_assumptions(schema: Schema, history: History) -> Iterator[str]:
     table = schema.table
     if not history.ordered_in_time:
         if table.has("process") or table.has("transaction"):
@@ -249,4 +259,4 @@ def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
     if has_null and any((cells.mark_empty() & cells.mark_type(str)).any() for cells in columns):
         yield "both null and the empty string are read as nil"
     if schema.kind is RowKind.OPERATION:
-        yield from table.clock.iter_warnings()
+        yield from table.clock.iter_assumptions()

@@ -24,6 +24,7 @@ from typing import Any
 
 import numpy as np
 
+from dscheck.common.account import Omission
 from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
@@ -45,7 +46,7 @@ from dscheck.histories.formats.columns.status.refusals import (
     with_conditions,
 )
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import NOT_VERSIONED, History, change_versioned
+from dscheck.histories.history import UNREAD_VERSIONS, History, change_versioned
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.concatenation import concatenate
@@ -103,8 +104,9 @@ def read_table(table: Table) -> History:
         raise store_error
     # Say why the versioned way failed, but only where the plain history may not be enough for a verdict.
     if store_error and (history.account.doubts or needs_versioned(filtered)):
-        warnings = [*history.hints.get("warnings", ()), f"{NOT_VERSIONED}: {store_error}"]
-        history = replace(history, hints={**history.hints, "warnings": warnings})
+        reason = f"not read as a versioned-kv: {store_error}"
+        unread = Omission("versions and conditions", 1, reason, name=UNREAD_VERSIONS)
+        history = with_account(history, left_out=[unread])
     return replace(history, versioned=versioned)
 
 
@@ -220,12 +222,11 @@ def _read_merged_rows(rows: Rows, path: Path, format: str, mapping: Mapping[str,
     history = with_alternatives(history, *rows.report.alternatives)
     if rows.truncated_rows:
         history = _mark_partial(history)
-    truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
-    # a workbook or a database may have other tables, which were left out on purpose
-    unchosen = [omission for omission in rows.report.left_out if omission.ignored]
-    others = [omission for omission in list_omissions(rows.report) if omission not in unchosen]
-    history = with_account(history, guesses=rows.report.guesses, left_out=[truncated, *others])
-    return with_account(history, left_out=unchosen, warn=False)
+    truncated = count_omission(
+        rows.truncated_rows, "row", "the last one is incomplete", name="incomplete-line"
+    )
+    left_out = [truncated, *list_omissions(rows.report)]
+    return with_account(history, guesses=rows.report.guesses, left_out=left_out)
 
 
 def _read_columns(rows: Rows, path: Path, format: str, mapping: Mapping[str, str]) -> History:

@@ -293,7 +293,7 @@ class Table:
 
 
 def describe_missing_results(functions: Iterable[str]) -> list[str]:
-    """Return one warning per function, given the function of each call that has no result."""
+    """Return one sentence per function, given the function of each call that has no result."""
     counts = Counter(functions)
     return [
         f"{plural(count, name)} without a result, which {'proves' if count == 1 else 'prove'} nothing; where "

@@ -26,7 +26,7 @@ _WRITES: Final = ("put", "delete", "revoke")
 def list_missing_clients(paths: Sequence[Path], calls: Sequence[Call]) -> tuple[Alternative, ...]:
     sign = _find_unread_client(paths) or _find_foreign_write(calls) or _find_lone_client(calls)
     remedy = "give the report's folder, with the files of all clients"
-    return (Alternative(f"writes that are missing: {sign}", remedy),) if sign else ()
+    return (Alternative(f"writes that are missing: {sign}", remedy, name="missing-clients"),) if sign else ()
 
 
 def _find_unread_client(paths: Sequence[Path]) -> str | None:

@@ -87,7 +87,7 @@ def read_many(paths: Sequence[Path]) -> History:
         history = versioned()
     else:
         history = replace(_locate(plain, files), alternatives=alternatives, versioned=versioned)
-    return with_account(history, left_out=[skipped], warn=False)
+    return with_account(history, left_out=[skipped])
 
 
 def _locate(history: History, files: Sequence[Path]) -> History:
@@ -157,4 +157,6 @@ def _find_unsorted_ranges(calls: Sequence[Call]) -> Iterator[Omission]:
     if lines:
         reason = f"with keys out of order, as on line {lines[0]:,}"
         remedy = "examine that response, which may show a bug in etcd"
-        yield count_omission(len(lines), "range", reason, remedy=remedy, may_hide=True)
+        yield count_omission(
+            len(lines), "range", reason, remedy=remedy, may_hide=True, name="unchecked-ranges"
+        )

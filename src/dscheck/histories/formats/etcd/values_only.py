@@ -85,8 +85,22 @@ def _list_omissions(steps: Sequence[Step], leased: set[str]) -> list[Omission]:
     remedy = "check linearizability with the model versioned-kv"
     return [
         name_omission("field", ["Revision", "Conditions"]),
-        count_omission(keyless, "request", "without a key"),
-        count_omission(sum(step.function == "watch" for step in steps), "response", "of a watch"),
-        count_omission(reads, "read", "of a range or an earlier revision", remedy=remedy, may_hide=True),
-        count_omission(on_leased, "operation", lease_reason, remedy=remedy, may_hide=True),
+        count_omission(keyless, "request", "without a key", name="keyless-requests"),
+        count_omission(
+            sum(step.function == "watch" for step in steps),
+            "response",
+            "of a watch",
+            name="unchecked-watches",
+        ),
+        count_omission(
+            reads,
+            "read",
+            "of a range or an earlier revision",
+            remedy=remedy,
+            may_hide=True,
+            name="unchecked-ranges",
+        ),
+        count_omission(
+            on_leased, "operation", lease_reason, remedy=remedy, may_hide=True, name="unchecked-leases"
+        ),
     ]

@@ -83,6 +83,10 @@ def _doubt_timeouts(history: History, timeouts: Mask) -> History:
         return history
     cause = "a drain that timed out, and may have removed any elements"
     remedy = "record each dequeue of a drain as a call of its own"
-    doubt = count_omission(int(timeouts.sum()), "drain", "timed out", remedy=remedy, may_hide=True)
-    history = with_account(history, left_out=[doubt], warn=False)
-    return with_alternatives(history, Alternative(cause, remedy, frozenset(key for key, _ in missing)))
+    doubt = count_omission(
+        int(timeouts.sum()), "drain", "timed out", remedy=remedy, may_hide=True, name="timed-out-drain"
+    )
+    history = with_account(history, left_out=[doubt])
+    return with_alternatives(
+        history, Alternative(cause, remedy, frozenset(key for key, _ in missing), name="timed-out-drain")
+    )

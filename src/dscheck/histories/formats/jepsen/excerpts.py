@@ -73,7 +73,7 @@ def complete_excerpt(history: History, earlier_rows: npt.NDArray[np.int64]) -> H
     history = _without_unknown_updates(history, is_earlier)
     cause = "a call that may have taken effect before this excerpt"
     forget = partial(_forget_calls, history.places[is_earlier])
-    history = with_alternatives(history, Alternative(cause, _REMEDY, change=forget))
+    history = with_alternatives(history, Alternative(cause, _REMEDY, change=forget, name="missing-events"))
     order = np.argsort(invoked)
     moved = renumber_positions(select_rows(history, order))
     return move_not_found([history], moved, mark_not_found(history)[order])
@@ -92,4 +92,4 @@ def _without_unknown_updates(history: History, is_earlier: npt.NDArray[np.bool_]
         return history
     cause = "an update that began before the excerpt and timed out, whose argument is unknown"
     kept = replace(history, outcome=np.where(unknown, np.uint8(FAIL), history.outcome))
-    return with_alternatives(kept, Alternative(cause, _REMEDY))
+    return with_alternatives(kept, Alternative(cause, _REMEDY, name="missing-events"))

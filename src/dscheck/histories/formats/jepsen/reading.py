@@ -102,9 +102,7 @@ def _build(columns: Columns, path: Path, format: str) -> History:
     if DRAIN in history.functions:
         guesses.append(Guess(DRAIN, "a dequeue of each element"))
     notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
-    history = with_account(
-        history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes], warn=False
-    )
+    history = with_account(history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes])
     if earlier_rows := columns["earlier_rows"]:
         history = complete_excerpt(history, np.frombuffer(earlier_rows, np.int64))
     return expand_drains(_normalise_full_scans(history))

@@ -41,7 +41,9 @@ def allow_for_primitives(history: History, calls: Sequence[Call]) -> History:
         is_marker = type(operation.result) is int and operation.result in _NO_VALUE - written
         if is_marker and may_return_element(operation.function):
             cause = f"the result {operation.result}, which may mean that there was no value"
-            return with_alternatives(history, Alternative(cause, "if so, replace it with null"))
+            return with_alternatives(
+                history, Alternative(cause, "if so, replace it with null", name="sentinel-results")
+            )
     return history
 
 
@@ -67,7 +69,7 @@ def _allow_for_initial_zero(history: History, written: Collection[Any]) -> Histo
         operation.argument is None for operation in _list_operations(history) if _get_observed(operation) == 0
     )
     change = _forget_initial_zeros if only_reads else None
-    return with_alternatives(history, Alternative(cause, remedy, change=change))
+    return with_alternatives(history, Alternative(cause, remedy, change=change, name="initial-zero"))
 
 
 def _forget_initial_zeros(history: History) -> History:

@@ -57,12 +57,28 @@ def read(path: Path) -> History:
     remedy = "check them with a data type of your own"
     refused = sum(operation.outcome == FAIL for operation in operations)
     left_out = [
-        count_omission(unknown, "result", "an exception, or no return", remedy=remedy, may_hide=True),
-        count_omission(refused, "refused insertion", "the capacity is unknown", remedy=remedy, may_hide=True),
+        count_omission(
+            unknown,
+            "result",
+            "an exception, or no return",
+            remedy=remedy,
+            may_hide=True,
+            name="unknown-results",
+        ),
+        count_omission(
+            refused,
+            "refused insertion",
+            "the capacity is unknown",
+            remedy=remedy,
+            may_hide=True,
+            name="unknown-capacity",
+        ),
     ]
     flags = sum(map(is_flag_of_write, operations)) if not has_own_functions.get() else 0
     reason = "true from a write, which may mean that the key was new"
-    left_out.append(count_omission(flags, "result", reason, remedy=remedy, may_hide=True))
+    left_out.append(
+        count_omission(flags, "result", reason, remedy=remedy, may_hide=True, name="unchecked-flags")
+    )
     guesses = [Guess("key", "the first argument")] if layout is Layout.BY_KEY else []
     return with_account(history, guesses=guesses, left_out=left_out)
 
@@ -90,10 +106,13 @@ def _with_other_orders(history: History, first: Order, others: Sequence[Order]) 
     cause = "the order of the calls of different threads, which the table gives only in part"
     history = replace(history, account=history.account + Account(assumptions=(_ASSUMPTION,)))
     if len(others) >= _MAX_ORDERS:
-        return with_alternatives(history, Alternative(cause, "let Lincheck minimize the scenario"))
+        return with_alternatives(
+            history, Alternative(cause, "let Lincheck minimize the scenario", name="open-order")
+        )
     rows = [event.call for event in first if not event.is_return]
     readings = (
-        Alternative(cause, change=partial(_reorder, rows, order), is_open_order=True) for order in others
+        Alternative(cause, change=partial(_reorder, rows, order), is_open_order=True, name="open-order")
+        for order in others
     )
     return with_alternatives(history, *readings)
 

@@ -27,8 +27,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.account import Guess
-from dscheck.histories.accounting import count_omission, with_account
+from dscheck.common.account import Guess, Omission
+from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
 from dscheck.histories.errors import ErrorKind, HistoryError
@@ -45,7 +45,7 @@ from dscheck.histories.formats.engine_columns import (
     read_in_any_unit,
 )
 from dscheck.histories.formats.native.header import (
-    list_header_warnings,
+    list_unused_hints,
     parse_stored_account,
     parse_stored_alternatives,
     parse_stored_doubts,
@@ -62,6 +62,7 @@ NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
 CHECKED: Final = True
 recognises: Final = score_native  # its name in earlier releases
+_WRITE_ERROR: Final = "the recorder stopped after a write error"
 
 
 def read(
@@ -113,9 +114,6 @@ def _read_file(path: Path, order: str | None, truncated: bool | None, parse: Par
     settling = hints.pop(SETTLING_HINT, ())
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
-    warnings = list_header_warnings(header)
-    if ends_early:
-        warnings.append("the recorder stopped after a write error, so the rest of the run is not checked")
     history = build_history(
         columns,
         path=path,
@@ -133,15 +131,17 @@ def _read_file(path: Path, order: str | None, truncated: bool | None, parse: Par
         *restore_settling(settling, history, path),
     )
     history = with_watched(history, scanner.select(history.line) if scanner else {})
-    # `ends_in_line` means that the last line is incomplete. If the file `ends_early`, it has its own warning.
+    # `ends_in_line` means that the last line is incomplete. If the file `ends_early`, more is missing.
     is_cut = truncated and not ends_early and columns["ends_in_line"]
-    cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")
-    history = with_account(history, left_out=[cut])
+    cut = count_omission(
+        int(is_cut), "line", "the last one is incomplete: the recorder was killed", name="incomplete-line"
+    )
+    # The hint `incomplete` already keeps every level from holding.
+    rest = Omission("the rest of the run", int(ends_early), _WRITE_ERROR, ignored=True)
+    history = with_account(history, left_out=[cut, rest, name_omission("hint", list_unused_hints(header))])
     _check_processes(history, columns)
     if "clock" not in header and (unit := _guess_time_unit(history)):
         history.hints["looks_like"] = unit  # for a caveat that the times may not be nanoseconds
-    if warnings:
-        history.hints["warnings"] = [*warnings, *history.hints.get("warnings", ())]
     return history
 
 
@@ -164,11 +164,10 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     if is_assumed:
         history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")])
     if any(header.get("truncated") or header.get("incomplete") for header in headers):
-        warning = (
-            "a recorder was killed or is still running, so others may have observed unrecorded operations"
-        )
+        reason = "a recorder was killed or is still running, so others may have observed them"
+        unrecorded = Omission("unrecorded operations", 1, reason, name="unfinished-recorder")
         history.hints["partial"] = True
-        history.hints["warnings"] = [*history.hints.get("warnings", ()), warning]
+        history = with_account(history, left_out=[unrecorded])
     return history
 
 

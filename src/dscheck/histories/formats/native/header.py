@@ -3,14 +3,14 @@
     {"dscheck": 1, "datatype": "queue", "hints": {"capacity": 3}}
 
 `dscheck` is the version of the format. An unknown field is an error, unless it begins with `x-`. `hints`
-holds further metadata, and may have any keys; one that looks misspelt gets a warning.
+holds further metadata, and may have any keys, except those that look like a misspelt hint.
 
 A converted history must get the same verdict as its original. So its hints also store the original's account
 and alternative readings:
 
-* A reading that may explain a violation is [cause, remedy, keys, changes]: what is ambiguous, the option that
-  settles it, the affected keys (null for all), and how the reading differs. Without changes, anything may
-  have happened on those keys.
+* A reading that may explain a violation is [cause, remedy, keys, changes, name]: what is ambiguous, the
+  option that settles it, the affected keys (null for all), how the reading differs, and what `--accept`
+  takes. Without changes, anything may have happened on those keys.
 * A change is [field, value, lines]. So `["result", null, [4, 9]]` means that the operations on lines 4 and 9
   returned nil. A number as the field is the index of a micro-operation whose key changes.
 * The doubts are stored with a list of changes for each reading that must pass to clear them.
@@ -28,7 +28,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.stored import HISTORY
-from dscheck.histories.assertion_names import ASSERTION_DOUBTS, ASSERTIONS, REACHED_ASSERTIONS
+from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
@@ -46,10 +46,6 @@ from dscheck.histories.history import (
 )
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
-from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS
-
-DATATYPES: Final = (*SPECIFICATIONS, *ALIASES, "rw-register", "list-append", "mixed-objects")
-"""The built-in data types, with those of transactions last. A history may also have a user-defined one."""
 
 _FIELDS: Final[dict[str, type]] = {
     "dscheck": int,
@@ -92,6 +88,11 @@ _HINTS: Final = (
     WHOLE_FINAL_READS,
     "promised_level",
     "one_node",
+    "container",
+    "items",
+    "missing",
+    "maelstrom",
+    "looks_like",
     FROM_JEPSEN,
     FROM_LINCHECK,
     EXCERPT,
@@ -124,6 +125,11 @@ def read_header(path: Path) -> dict[str, Any]:
             raise HistoryError(
                 f"the header field {name} cannot be {json.dumps(value):.40}", file=path, line=1
             )
+    for name in list_unused_hints(fields):
+        # `notes` changes no verdict, and resembles ordinary words.
+        if suggestion := _suggest(name.lower(), (hint for hint in _HINTS if hint != "notes")):
+            fix = f"{suggestion} If it is your own, begin its name with x-"
+            raise HistoryError(f"unknown hint {name!r:.60}", file=path, line=1, fix=fix)
     for hint, shape in ((NODE_FAILURES, "[sentence, log]"), (FINDINGS, "[level, sentence]")):
         entries = fields.get("hints", {}).get(hint, [])
         if not isinstance(entries, list) or not all(map(_is_pair_of_strings, entries)):
@@ -148,10 +154,11 @@ def parse_stored_alternatives(stored: Any, path: Path) -> list[StoredAlternative
     alternatives = []
     for entry in stored if isinstance(stored, tuple) else [stored]:
         match entry:
-            case (str(cause), str(remedy), tuple() | None as keys, *rest) if rest in ([], [None]):
-                alternatives.append(StoredAlternative(cause, remedy, keys))
-            case (str(cause), str(remedy), tuple() | None as keys, changes) if _are_changes(changes):
-                alternatives.append(StoredAlternative(cause, remedy, keys, tuple(map(Change._make, changes))))
+            case (str(cause), str(remedy), tuple() | None as keys, *rest) if _are_changes_and_name(rest):
+                alternative = StoredAlternative(cause, remedy, keys, *rest)
+                if alternative.changes is not None:
+                    alternative = alternative._replace(changes=tuple(map(Change._make, alternative.changes)))
+                alternatives.append(alternative)
             case _:
                 problem = f"the hint {ALTERNATIVES_HINT} must be a list of [cause, remedy, keys, changes]"
                 raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
@@ -169,6 +176,14 @@ def parse_stored_doubts(stored: Any, path: Path) -> StoredDoubts | None:
     raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
 
 
+def _are_changes_and_name(fields: list[Any]) -> bool:
+    """These are the optional fields of a stored alternative."""
+    match fields:
+        case [changes] | [changes, str()]:
+            return changes is None or _are_changes(changes)
+    return not fields
+
+
 def _are_changes(entries: Any) -> bool:
     return isinstance(entries, tuple) and all(map(_is_change, entries))
 
@@ -180,21 +195,8 @@ def _is_change(entry: Any) -> bool:
     return False
 
 
-def list_header_warnings(fields: dict[str, Any]) -> list[str]:
-    hints = fields.get("hints", {})
-    datatypes = [
-        (section, entries["datatype"])
-        for section, entries in (("header", fields), ("hints", hints))
-        if "datatype" in entries
-    ]
-    warnings = [
-        f"ignoring the unknown datatype {json.dumps(name):.40} in the {section}: "
-        + (_suggest(name, DATATYPES) or f"the built-in ones are {', '.join(DATATYPES)}")
-        for section, name in datatypes
-        if name not in (*DATATYPES, ASSERTIONS) and not (name == "map" and hints.get(FROM_LINCHECK))
-    ]
-    misspelt = [name for name in hints if name not in _HINTS and _suggest(name, _HINTS)]
-    return warnings + [f"ignoring the unknown hint {name!r}: {_suggest(name, _HINTS)}" for name in misspelt]
+def list_unused_hints(fields: dict[str, Any]) -> list[str]:
+    return [name for name in fields.get("hints", {}) if name not in _HINTS and not name.startswith("x-")]
 
 
 def _has_header(path: Path) -> bool:

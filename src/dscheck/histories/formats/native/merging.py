@@ -48,7 +48,7 @@ from dscheck.histories.stored_readings import (
     restore_doubts,
 )
 
-_SEPARATE_CLOCKS_WARNING: Final = (
+_SEPARATE_CLOCKS: Final = (
     "the files were recorded with separate clocks, so only the order within each process is known; if their "
     "times are comparable, read them in time order"
 )
@@ -79,16 +79,13 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     merged = _copy_echoed(_copy_watched(builder.build(), histories), histories)
     times = _list_event_times(merged)
     hints = _merge_hints(histories)
-    warnings = [text for history in histories for text in history.hints.get("warnings", ())]
-    if not one_clock:
-        warnings.append(_SEPARATE_CLOCKS_WARNING)
-    if warnings:
-        hints["warnings"] = list(dict.fromkeys(warnings))
     # Faults are placed by their times, so they are dropped if the clocks differ.
     events = (
         (moved for history in histories for moved in _reposition_faults(history, times)) if one_clock else ()
     )
     account = sum((history.account for history in histories), Account())
+    if not one_clock:
+        account += Account(assumptions=(_SEPARATE_CLOCKS,))
     ordered = tuple(sorted(events, key=lambda event: event.begin))
     merged = replace(merged, events=ordered, hints=hints, account=account)
     return unpack_lines(_copy_alternatives(merged, histories), paths)

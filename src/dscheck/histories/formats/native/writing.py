@@ -51,8 +51,6 @@ DOUBTS_HINT: Final = "readings"
 """The alternative readings that may reveal a violation, with their doubts. A stored key; do not rename."""
 _FIRST_LINE: Final = 2
 """The line after the header."""
-_TRANSIENT_HINT: Final = "warnings"
-"""Not written, because it describes how the original file was read."""
 
 
 def write(history: History, file: IO[str]) -> None:
@@ -83,18 +81,14 @@ def _build_header(history: History) -> dict[str, Any]:
     if not history.ordered_in_time:
         header["ordered_in_time"] = False
     header |= {name: history.hints[name] for name in TOP_LEVEL_HINTS if name in history.hints}
-    others = {
-        name: value
-        for name, value in history.hints.items()
-        if name not in (*TOP_LEVEL_HINTS, _TRANSIENT_HINT)
-    }
+    others = {name: value for name, value in history.hints.items() if name not in TOP_LEVEL_HINTS}
     if history.is_from_jepsen:
         others[FROM_JEPSEN] = True
     if history.is_from_lincheck:
         others[FROM_LINCHECK] = True
     history = without_not_found(history)  # the reader derives that reading again from the errors of the reads
-    # A conversion must not change the verdict. Doubts block "holds", and `allow_vacuous` lifts that block.
-    if history.account.doubts or history.account.allow_vacuous:
+    # A conversion must not change the verdict. Doubts block "holds", unless they are accepted.
+    if history.account.doubts or history.account.accepted or history.account.allow_vacuous:
         others["account"] = replace(history.account, guesses=()).to_json()
     if history.alternatives:
         lines = _number_lines(history)

@@ -74,7 +74,9 @@ def read_refusals(log: Log) -> None:
     # has no time to live. So a 0 does not show a refusal. The call changed nothing, and is dropped.
     no_ops = np.flatnonzero(refused_by_reply & log.mark_commands("persist")).tolist()
     log.details.dropped += no_ops
-    log.omissions.append(count_omission(len(no_ops), "row", "PERSIST without an effect"))
+    log.omissions.append(
+        count_omission(len(no_ops), "row", "PERSIST without an effect", name="idle-persists")
+    )
 
     is_explicit = accepted | refused_by_reply | log.mark_statuses(HTTP_SUCCESS) | log.history.calls("cas")
     _doubt_silent_calls(log, rows & may_be_refused & ~is_explicit, refused_by_status)

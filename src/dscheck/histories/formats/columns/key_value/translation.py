@@ -108,7 +108,9 @@ def translate(plain: History, details: Details) -> History:
     if uncertainties := details.uncertainties:
         cause = " or ".join(dict.fromkeys(uncertainty.cause for uncertainty in uncertainties))
         change = as_change(partial(_translate_certain, plain, details))
-        alternatives.append(Alternative(cause, uncertainties[0].remedy, change=change))
+        alternatives.append(
+            Alternative(cause, uncertainties[0].remedy, change=change, name="uncertain-store-calls")
+        )
     for alternative in plain.alternatives:
         if alternative.change is not None:
             translate_changed = _translate_stricter if alternative.doubts else _translate_weaker
@@ -124,10 +126,10 @@ def translate(plain: History, details: Details) -> History:
     deletes, persists = (format_option("functions", f"expire={name}") for name in ("redis_expire", "touch"))
     remedy = f"if it deletes the key, as in Redis, use {deletes}; if it keeps the key forever, use {persists}"
     what, reason = f"{plural(len(unsure), 'call')} of expire", "a time of 0 or less may mean no expiry"
-    doubt = Omission(what, len(unsure), reason, remedy, may_hide_violation=True)
+    doubt = Omission(what, len(unsure), reason, remedy, may_hide_violation=True, name="expiry-of-zero")
     weaker = as_change(partial(_translate_certain, plain, persisting))
     translated = with_alternatives(
-        translated, Alternative(f"{what}, for which {reason}", remedy, change=weaker)
+        translated, Alternative(f"{what}, for which {reason}", remedy, change=weaker, name="expiry-of-zero")
     )
     return with_doubts(translated, [doubt], as_change(partial(_translate, plain, persisting)))
 

@@ -63,7 +63,14 @@ def doubt_order(log: Log, column: Field, numbers: Codes) -> Iterator[Omission]:
             f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
         )
         reason = f"it does not rise on line {history.line[invalid][0]:,}"
-        yield Omission(f"the order of column {column.header}", 1, reason, remedy, may_hide_violation=True)
+        yield Omission(
+            f"the order of column {column.header}",
+            1,
+            reason,
+            remedy,
+            may_hide_violation=True,
+            name="version-order",
+        )
 
 
 def _mark_falls(history: History, rows: Mask, counters: Codes, numbers: Codes) -> Mask:

@@ -138,7 +138,7 @@ def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> Non
     note_compression_suffixes(log, column, "version", codes)
     unchecked = is_given & ~has_entry & log.mark_ok(*log.history.functions)
     reason = f"{column.header} of a call that neither wrote nor found a value"
-    log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason))
+    log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason, name="unchecked-versions"))
     if role == "mod_revision":
         log.details.options["versions"] = "revisions"
     log.has_versions = True

@@ -131,8 +131,8 @@ class Clock:
         latest = np.where(ends == NEVER, self._derive_ends(starts), latest)
         return np.where(starts == NEVER, derived_starts, starts), latest
 
-    def iter_warnings(self) -> Iterator[str]:
-        """Yield a warning if the times' resolution is 1 ms or coarser, and that of the durations is finer."""
+    def iter_assumptions(self) -> Iterator[str]:
+        """Yield a row if the times' resolution is 1 ms or coarser, and that of the durations is finer."""
         roles = [role for role in _START_AND_END if role in self.fields]
         if "duration" in self.fields and len(roles) == 1:
             resolution = self.units.resolution(roles[0])

@@ -100,7 +100,7 @@ class Syntax:
                 return history.with_initial(None)
             cause = f"the initial value {given!r}, which the table reads as nil, like a missing key"
             remedy = "leave it out if it means no value, or else write it in JSON quotes in the table"
-            history = with_alternatives(history, Alternative(cause, remedy))
+            history = with_alternatives(history, Alternative(cause, remedy, name="initial-nil"))
         return history.with_initial(parse(given))
 
     def encode(self, column: Field, role: str, values: Values) -> Codes:

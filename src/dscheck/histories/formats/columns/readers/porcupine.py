@@ -40,10 +40,14 @@ _NEVER: Final = 2**62 - 1
 """From this time on, a call never returned. Beside `math.MaxInt64`, users write a half of it, to keep sums
 from overflowing. As nanoseconds since 1970, it is in the year 2116."""
 _UNEXPORTED: Final = Alternative(
-    "the outputs, which are all empty", "export their fields, since `json.Marshal` leaves out the others"
+    "the outputs, which are all empty",
+    "export their fields, since `json.Marshal` leaves out the others",
+    name="empty-outputs",
 )
 _RESULTS_IN_INPUT: Final = Alternative(
-    "the values in the inputs of reads, which may be their results", "if so, move them to the outputs"
+    "the values in the inputs of reads, which may be their results",
+    "if so, move them to the outputs",
+    name="results-in-inputs",
 )
 
 

@@ -107,11 +107,15 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     hosts = {next((span[name] for name in _HOSTS if name in span), None) for span in outermost.values()}
     if len(hosts) > 1:
         clocks = f"times of {len(hosts)} hosts are compared as if they had one clock"
-        history.hints["warnings"] = [*history.hints.get("warnings", ()), clocks]
+        history = with_account(history, assumptions=[clocks])
     left_out = [
         count_omission(len(exported) - len(spans), "span", "exported twice", ignored=True),
-        count_omission(len(spans) - len(operations), "span", "without a key or a value"),
-        count_omission(len(operations) - len(outermost), "span", "nested in another operation"),
+        count_omission(
+            len(spans) - len(operations), "span", "without a key or a value", name="spans-without-data"
+        ),
+        count_omission(
+            len(operations) - len(outermost), "span", "nested in another operation", name="nested-spans"
+        ),
     ]
     return with_account(history, left_out=[*left_out, *missing])
 
@@ -145,7 +149,9 @@ def _detect_missing_operations(
     if sampled:
         reason = f"sampling was on for {plural(sampled, 'span')}"
         remedy = "record again with OTEL_TRACES_SAMPLER=always_on"
-        yield Omission("spans that were not exported", 1, reason, remedy, may_hide_violation=True)
+        yield Omission(
+            "spans that were not exported", 1, reason, remedy, may_hide_violation=True, name="sampled-spans"
+        )
     function, key = table.roles.header("function"), table.headers("key").get("key", "")
     functions = {str(span.get(function)) for span in operations.values()}
     enclosing = {outer for span_id in operations for outer in _iter_ancestors(span_id, spans)}
@@ -158,7 +164,7 @@ def _detect_missing_operations(
                 similar += 1
     remedy = "give each operation a span of its own, with a key and a value"
     reason = "among those spans, named like an operation but not nested in one"
-    yield count_omission(similar, "call", reason, remedy=remedy, may_hide=True)
+    yield count_omission(similar, "call", reason, remedy=remedy, may_hide=True, name="incomplete-spans")
 
 
 def _iter_ancestors(span_id: _SpanId, spans: Mapping[_SpanId, Object]) -> Iterator[_SpanId]:

@@ -63,12 +63,15 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
             f"give the unit, as in {format_option('columns', f'ttl={header}:s')}; {remedy}"
         )
     history = with_account(
-        history, left_out=[Omission("expiry", late, reason, full_remedy, may_hide_violation=True)]
+        history,
+        left_out=[Omission("expiry", late, reason, full_remedy, may_hide_violation=True, name="late-expiry")],
     )
     if not (affected := _mark_affected(history, lifetimes[rows])).any():
         return history
     reason = f"the key may have expired, by column {header}: counted as unknown"
-    omission = count_omission(int(affected.sum()), "result", reason, remedy=remedy, may_hide=True)
+    omission = count_omission(
+        int(affected.sum()), "result", reason, remedy=remedy, may_hide=True, name="possible-expiry"
+    )
     return with_unknown_outcomes(history, affected, omission)
 
 

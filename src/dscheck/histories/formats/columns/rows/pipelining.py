@@ -84,7 +84,14 @@ def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> His
     remedy = (
         f"check which times are ends and which are durations, and their units; if they are right, {remedy}"
     )
-    doubt = Omission(f"the ends of {plural(count, 'call')}", count, reason, remedy, may_hide_violation=True)
+    doubt = Omission(
+        f"the ends of {plural(count, 'call')}",
+        count,
+        reason,
+        remedy,
+        may_hide_violation=True,
+        name="pipelined-calls",
+    )
     return with_doubts(history, [doubt], partial(apply_differences, history, lambda: sequential))
 
 

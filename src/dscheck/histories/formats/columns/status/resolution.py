@@ -132,7 +132,9 @@ class OutcomeResolver:
         """`advise` takes a row and the likely meaning of its status, and returns a better remedy, or ""."""
         for (reason, remedy), count in self._ambiguous.items():
             specific = advise(*self._examples[reason]) if reason in self._examples else ""
-            yield count_omission(count, "outcome", reason, remedy=specific or remedy, may_hide=True)
+            yield count_omission(
+                count, "outcome", reason, remedy=specific or remedy, may_hide=True, name="ambiguous-outcomes"
+            )
 
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
         evidence = case.evidence
