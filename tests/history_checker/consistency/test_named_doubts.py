@@ -162,23 +162,23 @@ def test_an_untested_part_of_a_store_is_a_doubt(name, calls, tmp_path):
     assert_only_doubt(save(tmp_path, [*STORE, *calls], datatype="versioned-kv"), name)
 
 
-TENANTS = """client,op,key,value,start,end,tenant
-a,put,x,1,1,2,red
-a,put,x,2,3,4,blue
-b,get,x,1,5,6,red
+ABSENT_WORD = """client,op,key,value,start,end
+b,get,x,empty,1,2
+a,put,x,1,3,4
+b,get,x,1,5,6
 """
 
 
 def test_accepting_a_reading_by_name_lets_the_violation_stand(tmp_path):
-    (path := tmp_path / "log.csv").write_text(TENANTS)
+    (path := tmp_path / "log.csv").write_text(ABSENT_WORD)
     with (copy := tmp_path / "copy.jsonl").open("w") as file:
         native.write(read(path), file)
     for source in (path, copy):
-        assert 'to accept the violation anyway, use accept=["unused-column:tenant"]' in str(verify(source))
+        assert 'to accept the violation anyway, use accept=["absent-words"]' in str(verify(source))
         assert verify(source, accept="another").verdict is Verdict.UNDECIDED
-        result = verify(source, accept="unused-column:tenant")
+        result = verify(source, accept="absent-words")
         assert result.verdict is Verdict.VIOLATED
-        assert [notice.name for notice in result.list_notices()] == ["unused-column:tenant"]
+        assert [notice.name for notice in result.list_notices()] == ["absent-words"]
 
 
 def test_an_accepted_function_explains_no_violation(tmp_path):

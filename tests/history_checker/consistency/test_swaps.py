@@ -103,7 +103,7 @@ def test_previous_values_that_rise_like_versions(seventh, verdict):
 
 def test_two_swaps_that_both_find_nothing_can_be_confirmed():
     history = build_sequential(("getset", 1, None), ("getset", 2, None), ("get", None, 2))
-    assert "use accept=["ambiguous-results:getset"]" in str(verify(history))
+    assert 'use accept=["ambiguous-results:getset"]' in str(verify(history))
     assert verify(history, allow_vacuous=True).verdict is VIOLATED
 
 

@@ -107,7 +107,8 @@ def test_options() -> None:
     assert (check(gap), check(gap, versions="consecutive")) == (Verdict.HOLDS, Verdict.VIOLATED)
     outlived: list[Call] = [("put", {**KEY, "value": 1, "ttl": 2}, ...), ("get", KEY, 1)]
     assert check(outlived) is Verdict.VIOLATED
-    assert check(outlived, tolerance=20) is check(outlived, late=inf) is Verdict.HOLDS
+    assert check(outlived, late=inf) is Verdict.HOLDS
+    assert check(outlived, tolerance=20) is Verdict.UNDECIDED  # no expiry could be early
 
 
 def test_mistakes() -> None:

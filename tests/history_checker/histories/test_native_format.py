@@ -72,7 +72,8 @@ def test_a_misspelt_hint_is_an_error(name: str, tmp_path: Path) -> None:
 
 def test_other_hints_are_listed_unless_they_are_marked_as_the_users(tmp_path: Path) -> None:
     history = read_jsonl(tmp_path, '{"dscheck":1,"hints":{"of":1,"x-date":2,"warnings":["old"]}}\n' + LINE)
-    assert list_left_out(history) == ["hints of, warnings (not used)"]
+    assert list_left_out(history) == ["hint of (not used)"]
+    assert history.account.assumptions == ("old",)
 
 
 @pytest.mark.parametrize(

@@ -131,7 +131,7 @@ def test_assumptions_of_the_reader_are_shown(tmp_path: Path) -> None:
         assert output.count(row) == 1
         assert "  left out  column colour (not used)" in output.splitlines()
         assert output.count("colour") == 1
-    assert warning not in dscheck("verify", target).output, "the warning applies only to the table"
+    assert row not in dscheck("verify", target).output, "the assumption applies only to the table"
 
 
 @pytest.mark.slow

@@ -45,6 +45,7 @@ from dscheck.histories.formats.engine_columns import (
     read_in_any_unit,
 )
 from dscheck.histories.formats.native.header import (
+    REMARKS_HINT,
     list_unused_hints,
     parse_stored_account,
     parse_stored_alternatives,
@@ -112,6 +113,7 @@ def _read_file(path: Path, order: str | None, truncated: bool | None, parse: Par
     alternatives = parse_stored_alternatives(hints.pop(ALTERNATIVES_HINT, ()), path)
     doubts = parse_stored_doubts(hints.pop(DOUBTS_HINT, None), path)
     settling = hints.pop(SETTLING_HINT, ())
+    remarks = hints.pop(REMARKS_HINT, ())
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
     history = build_history(
@@ -138,7 +140,11 @@ def _read_file(path: Path, order: str | None, truncated: bool | None, parse: Par
     )
     # The hint `incomplete` already keeps every level from holding.
     rest = Omission("the rest of the run", int(ends_early), _WRITE_ERROR, ignored=True)
-    history = with_account(history, left_out=[cut, rest, name_omission("hint", list_unused_hints(header))])
+    history = with_account(
+        history,
+        left_out=[cut, rest, name_omission("hint", list_unused_hints(header))],
+        assumptions=map(str, remarks if isinstance(remarks, tuple) else [remarks]),
+    )
     _check_processes(history, columns)
     if "clock" not in header and (unit := _guess_time_unit(history)):
         history.hints["looks_like"] = unit  # for a caveat that the times may not be nanoseconds

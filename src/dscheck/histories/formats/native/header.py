@@ -64,6 +64,8 @@ _FIELDS: Final[dict[str, type]] = {
 `exact` turns off the reader's guesses about values. `truncated` allows an incomplete last line, and
 `incomplete` says that the recorder could not write everything. `clock` identifies the source of the times.
 """
+REMARKS_HINT: Final = "warnings"
+"""Sentences about the input, which are read as assumptions. A stored key; do not rename."""
 _HINTS: Final = (
     "datatype",
     "initial",
@@ -93,6 +95,7 @@ _HINTS: Final = (
     "missing",
     "maelstrom",
     "looks_like",
+    REMARKS_HINT,
     FROM_JEPSEN,
     FROM_LINCHECK,
     EXCERPT,
@@ -228,5 +231,5 @@ def _parse_first_line(path: Path) -> dict[str, Any]:
 
 
 def _suggest(name: Any, choices: Iterable[str]) -> str | None:
-    similar = get_close_matches(str(name), list(choices), n=1)
+    similar = get_close_matches(str(name), list(choices), n=1, cutoff=0.7)
     return f"did you mean {similar[0]}?" if similar else None
