@@ -253,9 +253,10 @@ def find_direct_url(db):
     if store.name == "postgres":
         return urlsplit(store._server._system.url)._replace(path=f"/{db.name}").geturl()
     if store.name == "mariadb":
-        return f"mysql://{db.user}@{db.host}:{store._snapshot._admin.driver.port}/{db.name}"
+        owner = store._snapshot._run.__self__.driver
+        return f"mysql://{db.user}:{owner.password.decode()}@{db.host}:{owner.port}/{db.name}"
     if store.name == "redis":
-        return "redis://{}:{}".format(*store._server.admin.socket.getpeername())
+        return f"redis://:{store._endpoint.password}@{store._endpoint.host}:{store._endpoint.port}"
     return f"{db.url}.direct"
 
 

@@ -16,7 +16,7 @@ import pytest
 from dscheck.recording.systems.databases.mariadb import MariaDB
 from dscheck.recording.systems.databases.postgres import Postgres
 from dscheck.testing import django_fixture
-from faults.recording.available import system_param
+from faults.recording.available import started_open, system_param
 
 ENGINES = {"postgres": "postgresql", "mariadb": "mysql", "sqlite": "sqlite3"}
 KINDS = ["sqlite", system_param("postgres"), system_param("mariadb")]
@@ -175,7 +175,7 @@ def start_server():
         def start(kind):
             if kind not in urls:
                 urls[kind] = stack.enter_context(
-                    {"postgres": Postgres, "mariadb": MariaDB}[kind].started()
+                    started_open({"postgres": Postgres, "mariadb": MariaDB}[kind])
                 ).url
             return urls[kind]
 

@@ -19,7 +19,7 @@ from dscheck.testing import concurrently, database
 from dscheck.testing.handlers.databases.base import open_store
 from dscheck.testing.handlers.databases.mysql import store
 from dscheck.testing.handlers.databases.relay import get_relay
-from faults.recording.available import system_param
+from faults.recording.available import started_open, system_param
 from handlers.checks import fails, is_refused, passes
 
 PASSWORD = uuid.uuid4().hex
@@ -55,7 +55,11 @@ def call(db, method):
 def server(request):
     """A server that stands for a user's."""
     settings = {"performance-schema": "ON", "auto-generate-certs": "ON"}
-    with MySQL.started(settings=settings) if request.param == "mysql" else MariaDB.started() as system:
+    with (
+        started_open(MySQL, settings=settings)
+        if request.param == "mysql"
+        else started_open(MariaDB) as system
+    ):
         sql(system.url, f"CREATE USER ann@localhost IDENTIFIED BY '{PASSWORD}'")
         sql(system.url, "GRANT PROCESS, CREATE USER ON *.* TO ann@localhost")
         sql(system.url, "GRANT SELECT ON performance_schema.* TO ann@localhost")

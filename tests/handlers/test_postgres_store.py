@@ -17,6 +17,7 @@ from dscheck.testing.handlers.databases.lookup import database
 from dscheck.testing.handlers.databases.postgres import messages
 from dscheck.testing.handlers.databases.postgres.messages import SYNC, Message, Reply, Sent, build_query
 from dscheck.testing.handlers.databases.relay import get_relay
+from faults.recording.available import started_open
 
 pytestmark = pytest.mark.server
 PASSWORD = "opensesame"
@@ -25,7 +26,7 @@ PASSWORD = "opensesame"
 @pytest.fixture(scope="module")
 def server():
     """It offers TLS, and `ann` needs a password."""
-    with Postgres.started(settings={"max_connections": "50", "deadlock_timeout": "1s"}) as system:
+    with started_open(Postgres, settings={"max_connections": "50", "deadlock_timeout": "1s"}) as system:
         data = system.folder / "postgres"
         (data / "pg_hba.conf").write_text(
             "host all ann samehost scram-sha-256\nhost all all samehost trust\n"

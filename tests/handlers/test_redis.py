@@ -16,7 +16,7 @@ from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.testing import concurrently, database
 from dscheck.testing.handlers.databases.base import open_store
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
-from faults.recording.available import is_installed
+from faults.recording.available import is_installed, started_open
 from handlers.checks import fails, is_refused, passes
 
 pytestmark = [pytest.mark.server, pytest.mark.skipif(not is_installed("redis"), reason="needs Redis")]
@@ -36,7 +36,7 @@ def private():
 @pytest.fixture(scope="module")
 def server_url():
     """A server that stands for a user's."""
-    with Redis.started() as system:
+    with started_open(Redis) as system:
         address = f"127.0.0.1:{system.ports[0]}"
         with connect(f"redis://{address}") as client:
             client.config_set("requirepass", PASSWORD)
@@ -419,3 +419,13 @@ def test_the_relay_gets_what_a_client_holds_back_by_nagles_algorithm(private):
             sent = client.send(b"*1\r\n") + client.send(b"$4\r\nPING\r\n")
             relay.pump()
             assert link.received_bytes == before + sent
+
+
+def test_a_nearly_full_server_is_refused(server_url, direct):
+    direct.set("theirs", 1)
+    direct.config_set("maxmemory", "8mb")
+    try:
+        with pytest.raises(DscheckError, match="MB are free"), database(server_url) as db:
+            connect(db.url)
+    finally:
+        direct.config_set("maxmemory", 0)

@@ -114,7 +114,10 @@ class RedisWithLists(RedisStore):
     def __init__(self, system, node=0):
         super().__init__(system, node)
         address = system.network.hosts[node].address
-        self.client = redis.Redis(address, system.ports[node], decode_responses=True, protocol=2)
+        password = system._private_password
+        self.client = redis.Redis(
+            address, system.ports[node], password=password, decode_responses=True, protocol=2
+        )
 
     def close(self):
         self.client.close()

@@ -208,14 +208,14 @@ def _may_have_secret(file: Path) -> bool:
 
 
 def restore(data: Any, source: object) -> Any:
-    """Return stored JSON data with the secrets that its masks name, from the environment.
+    """Return stored JSON data with the secrets that its masks name: the passed ones, or the environment's.
 
     Raises DscheckError if a variable is missing. `source` is the file.
     """
 
     def look_up(match: re.Match[str]) -> str:
         name, number = match[1], int(match[2] or 0)
-        if (value := os.environ.get(name)) is None:
+        if (value := dict(list(_passed)).get(name, os.environ.get(name))) is None:
             raise DscheckError(
                 f"{source} needs the variable {name}, whose value is secret and was not saved: "
                 f"set {name} in the environment, and run this again"

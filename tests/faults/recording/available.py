@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from shutil import which
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -18,6 +20,7 @@ from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.processes import find_program
 from dscheck.recording.systems.databases.sqlite import Sqlite
+from dscheck.recording.systems.system import System
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
 
 REQUIREMENTS = {
@@ -97,3 +100,12 @@ def system_param(name: str, *arguments: object, smoke: bool = False) -> Any:
     if smoke:
         marks.append(pytest.mark.smoke)
     return pytest.param(name, *arguments, marks=marks)
+
+
+@contextmanager
+def started_open[S: System](system: type[S], **options: Any) -> Iterator[S]:
+    """Start a server without a password, to stand for a user's."""
+    with ExitStack() as stack:
+        with patch("dscheck.recording.systems.system.create_password", return_value=""):
+            started = stack.enter_context(system.started(**options))
+        yield started

@@ -42,7 +42,7 @@ def create(tmp_path_factory):
         if cls.driver:
             pytest.importorskip(cls.driver)
         system = cls(tmp_path_factory.getbasetemp(), level)
-        system.ports = [7]
+        system.ports, system._private_password = [7], ""
         return system
 
     return create_system
@@ -166,7 +166,7 @@ def test_redis_writes_go_to_the_first_primary(nodes, replies, ports, monkeypatch
     assert (script.ports, script.is_finished) == (ports, True)
 
 
-@pytest.mark.parametrize(("replies", "suspects_tls"), [([], True), (["-LOADING"], False)])
+@pytest.mark.parametrize(("replies", "suspects_tls"), [([], True), (["-LOADING"] * 2, False)])
 def test_tls_is_suspected_only_if_a_users_server_gives_no_known_refusal(replies, suspects_tls, monkeypatch):
     Script(monkeypatch, encode_resp(*replies))
     with pytest.raises(DscheckError) as raised:

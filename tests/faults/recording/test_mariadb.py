@@ -12,7 +12,7 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.systems.databases.mariadb import MariaDB
-from faults.recording.available import system_param
+from faults.recording.available import started_open, system_param
 from support.command import dscheck
 
 pytestmark = system_param("mariadb").marks
@@ -33,7 +33,7 @@ def server() -> Iterator[MariaDB]:
     with TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as patch:
         Path(folder).chmod(0o755)
         patch.setenv("TMPDIR", folder)
-        with WithTls.started() as started:
+        with started_open(WithTls) as started:
             yield started
 
 

@@ -16,7 +16,7 @@ from dscheck.recording.processes import find_free_port, wait_until
 from dscheck.recording.systems import load_system_class, resolve_system
 from dscheck.recording.systems.key_value.etcd_gateway import encode
 from dscheck.recording.systems.system import NoEffect
-from faults.recording.available import system_param
+from faults.recording.available import started_open, system_param
 from faults.recording.conftest import TIMEOUT_SECONDS
 from faults.recording.test_user_key_value_servers import run_redis, send_to_redis
 from support.command import dscheck
@@ -31,7 +31,7 @@ def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @contextmanager
 def start_cluster(name: str, size: int) -> Iterator[Any]:
-    with load_system_class(name).started(network=Network(size)) as cluster:
+    with started_open(load_system_class(name), network=Network(size)) as cluster:
         yield cluster
 
 

@@ -106,7 +106,9 @@ def start_redis(name: str, folder: Path, port: int, tls_port: int) -> Iterator[U
         return databases, {key: admin("DUMP", key) for key in admin("KEYS", "*")}
 
     with run_redis(name, folder, port, *options):
-        admin("ACL", "SETUSER", "guest", "on", f">{PASSWORD}", r"~app\[1\]/*", "+@all", "-@dangerous")
+        admin(
+            "ACL", "SETUSER", "guest", "on", f">{PASSWORD}", r"~app\[1\]/*", "+@all", "-@dangerous", "+info"
+        )
         for key in USER_KEYS:
             admin("SET", key, 4711)
         yield UserServer(name, port, tls_port, folder, dump, admin)

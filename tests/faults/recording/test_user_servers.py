@@ -23,7 +23,7 @@ from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED, refuse_schema_change
 from dscheck.recording.systems.urls import find_mariadb_login
 from dscheck.recording.workloads import WORKLOADS, load_workload_class
-from faults.recording.available import system_param
+from faults.recording.available import started_open, system_param
 from faults.recording.conftest import TIMEOUT_SECONDS
 from faults.recording.pgbouncer import pgbouncer
 from support.command import dscheck, popen
@@ -62,7 +62,7 @@ def user_server(request, servers, tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     """A server with tables named like dscheck's, and a user `guest` with a password and few connections."""
     stack, started = servers
     if request.param not in started:
-        started[request.param] = stack.enter_context(load_system_class(request.param).started())
+        started[request.param] = stack.enter_context(started_open(load_system_class(request.param)))
         populate(started[request.param])
     server = started[request.param]
     monkeypatch.chdir(tmp_path)

@@ -21,7 +21,15 @@ from dscheck.recording.systems.library import LibrarySystem
 from dscheck.recording.systems.library_session import LibrarySession
 from dscheck.recording.systems.node import CLIENT_PORT, Node
 from dscheck.recording.systems.port_variable import PORT_VARIABLE, expand_port, mentions_port
-from dscheck.recording.systems.roles import Replicas, Role, fill_in, name_system_folder
+from dscheck.recording.systems.roles import (
+    Replicas,
+    Role,
+    fill_in,
+    list_password_variables,
+    name_system_folder,
+    needs_password,
+    remove_passwords,
+)
 from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.systems.urls import parse_url
@@ -84,11 +92,12 @@ class Application(LibrarySystem):
         return node
 
     def replicas_of(self, role: str) -> Replicas:
-        """Return a tuple of a role's nodes. It also has `url`, `address`, `addresses`, `host` and `port`."""
+        """Return a role's nodes: a tuple with `url`, `address`, `addresses`, `host`, `port`, `password`."""
         if role not in self.roles:
             raise DscheckError(f"there is no role {role!r:.80}. {suggest(str(role), self.roles)}")
         replicas = Replicas(node for node in self.nodes if node.role == role)
         replicas.system = self.roles[role].system
+        replicas.password = self._private_password if needs_password(self.roles[role]) else ""
         return replicas
 
     def run_on(self, role: str, statement: str, *values: Any) -> Any:
@@ -180,7 +189,7 @@ class Application(LibrarySystem):
             system = self._systems[name] = system_class(folder, network=network)
             system.server_settings = ServerSettings(settings, system_class._setting_rules)
             system.syncs = self.syncs or system.server_settings.concern_syncing
-            system._start_as_role(role.statements)
+            system._start_as_role(role.statements, nodes.password)
         except (DscheckError, NoEffect, ConnectionError) as error:
             raise DscheckError(f"cannot start the role {name}: {error}") from error
         ports = getattr(system, "ports", None) or [parse_url(system.url).port or 0]
@@ -198,11 +207,14 @@ class Application(LibrarySystem):
             except KeyError:
                 raise DscheckError(f"the user {role.user} of the role {node.role} does not exist") from None
             os.chown(node.folder, user.pw_uid, user.pw_gid)
-        command = split_command(self.command(node))
+        roles = {name: self.replicas_of(name) for name in self.roles}
+        command = remove_passwords(split_command(self.command(node)), node, roles)
         variables: dict[str, object] = {
             name: self._fill_in(value, node) for name, value in role.environment.items()
         }
         variables.update(self.environment(node))
+        for name, password in list_password_variables(roles).items():
+            variables.setdefault(name, password)
         is_current = get_runtime().has_project_environment
         if is_current:
             command = self._provide_port(node, command, variables)

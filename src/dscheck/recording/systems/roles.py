@@ -4,24 +4,38 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.spelling import suggest
 from dscheck.recording.systems.node import Node
 from dscheck.recording.systems.port_variable import escape_port
+from dscheck.recording.systems.urls import format_login
 
-_POSTGRES: Final = "postgresql://postgres@{}/postgres"
+
+class _Login(NamedTuple):
+    user: str
+    variable: str
+    """Where the system's own client looks for the password."""
+
+
+_POSTGRES: Final = "postgresql://{login}{address}/postgres"
 _URLS: Final = {
     **dict.fromkeys(("postgres", "postgres-replica"), _POSTGRES),
-    **dict.fromkeys(("mariadb", "mysql"), "mysql://root@{}/dscheck"),
-    **dict.fromkeys(("redis", "valkey"), "redis://{}"),
-    "etcd": "http://{}",
-    "nats": "nats://{}",
-    "rabbitmq": "amqp://guest:guest@{}/",
-    **dict.fromkeys(("kafka", "memcached", "zookeeper"), "{}"),
+    **dict.fromkeys(("mariadb", "mysql"), "mysql://{login}{address}/dscheck"),
+    **dict.fromkeys(("redis", "valkey"), "redis://{login}{address}"),
+    "etcd": "http://{address}",
+    "nats": "nats://{address}",
+    "rabbitmq": "amqp://guest:guest@{address}/",
+    **dict.fromkeys(("kafka", "memcached", "zookeeper"), "{address}"),
 }
 """The built-in systems that can be a role, each with the form of its URL."""
+_LOGINS: Final = {
+    **dict.fromkeys(("postgres", "postgres-replica"), _Login("postgres", "PGPASSWORD")),
+    **dict.fromkeys(("mariadb", "mysql"), _Login("root", "MYSQL_PWD")),
+    **dict.fromkeys(("redis", "valkey"), _Login("", "REDISCLI_AUTH")),
+}
+"""The systems that have a password in real time."""
 
 
 @dataclass(frozen=True)
@@ -30,7 +44,8 @@ class Role:
 
     In `command` and `environment`, `{node.port}` and `{node.folder}` are those of the node that starts.
     `{db.url}`, `{db.address}`, `{db.host}` and `{db.port}` are those of the first replica of the role `db`,
-    and `{db.addresses}` lists all replicas, with commas. `$PORT` is the node's port.
+    and `{db.addresses}` lists all replicas, with commas. `$PORT` is the node's port. In real time, a
+    database has a random password, which is `{db.password}` and a part of `{db.url}`.
     """
 
     command: str | Sequence[object] = ""
@@ -55,6 +70,8 @@ class Role:
     """The settings of a built-in system, by its own names."""
     statements: Sequence[str] = ()
     """SQL that a built-in database runs before the commands start, such as its schema."""
+    is_open: bool = False
+    """Whether a built-in database goes without a password. Every user of the machine can then log in."""
 
     def __post_init__(self) -> None:
         if type(self.replicas) is not int or not 1 <= self.replicas <= 100:
@@ -68,7 +85,7 @@ class Role:
         if self.ends and self.restarts:
             raise DscheckError("a role that `ends` takes no `restarts`: remove one of them")
         for_commands = ("command", "user", "environment", "restarts", "ends")
-        unused = for_commands if self.system else ("settings", "statements")
+        unused = for_commands if self.system else ("settings", "statements", "is_open")
         if wrong := [name for name in unused if getattr(self, name)]:
             raise DscheckError(
                 f"a role {'with' if self.system else 'without'} a `system` takes no `{wrong[0]}`: remove it"
@@ -79,6 +96,8 @@ class Replicas(tuple[Node, ...]):
     """The nodes of a role. The properties in the singular are those of the first."""
 
     system = ""
+    password = ""
+    """Empty in a simulation, and for a system that has none."""
 
     @property
     def host(self) -> str:
@@ -98,7 +117,8 @@ class Replicas(tuple[Node, ...]):
 
     @property
     def url(self) -> str:
-        return _URLS.get(self.system, "http://{}").format(self.address)
+        login = format_login(_LOGINS[self.system].user, self.password) if self.system in _LOGINS else ""
+        return _URLS.get(self.system, "http://{address}").format(login=login, address=self.address)
 
     def __format__(self, _: str) -> str:
         raise ValueError("a role needs an attribute")
@@ -114,8 +134,37 @@ def fill_in(template: object, node: Node, roles: Mapping[str, Replicas]) -> str:
         raise DscheckError(
             f"cannot fill in {template!r:.200} for the role {node.role} ({type(error).__name__}: {error}): "
             f"write {{node.address}}, {{node.folder}}, or a role ({', '.join(roles)}) with .url, .address, "
-            ".addresses, .host or .port; double any other brace"
+            ".addresses, .host, .port or .password; double any other brace"
         ) from None
+
+
+def needs_password(role: Role) -> bool:
+    return role.system in _LOGINS and not role.is_open
+
+
+def list_password_variables(roles: Mapping[str, Replicas]) -> dict[str, str]:
+    """Return the variables with which `psql`, libpq, `mysql` and `redis-cli` need only a host and a port."""
+    return {_LOGINS[role.system].variable: role.password for role in roles.values() if role.password}
+
+
+def remove_passwords(command: Sequence[str], node: Node, roles: Mapping[str, Replicas]) -> list[str]:
+    """Return a command that `ps` may show. Raises DscheckError if it cannot do without a password.
+
+    Most drivers of PostgreSQL read PGPASSWORD, while those of the other systems read no variable.
+    """
+    words = list(command)
+    protected = {name: role for name, role in roles.items() if role.password}
+    for role in protected.values():
+        words = [word.replace(format_login("postgres", role.password), "postgres@") for word in words]
+    text = " ".join(words)
+    if shown := [name for name, role in protected.items() if role.password in text]:
+        name = next((name for name in shown if protected[name].address in text), shown[0])
+        raise DscheckError(
+            f"`ps` would show the password of {name} in the command of the role {node.role}: pass it in a "
+            f'variable, as in environment={{"URL": "{{{name}.url}}"}}, or give the role {name} '
+            "`is_open=True`, which admits every user of this machine"
+        )
+    return words
 
 
 def name_system_folder(role: str) -> str:

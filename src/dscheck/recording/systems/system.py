@@ -12,7 +12,7 @@ import socket
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
-from functools import partial
+from functools import cached_property, partial
 from importlib import import_module
 from pathlib import Path
 from secrets import token_hex
@@ -24,6 +24,7 @@ from dscheck._compat import aliases, overrides
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
+from dscheck.common.redaction import create_password
 from dscheck.harness.roles import name_replicas
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
@@ -302,9 +303,17 @@ class System(ABC, metaclass=aliases.Overridable):
         """Return the class for the server at `url`, which may be a related product. Raises DscheckError."""
         return cls
 
-    def _start_as_role(self, scripts: Sequence[str]) -> None:
+    @cached_property
+    def _private_password(self) -> str:
+        """The password that keeps the machine's other users out of the servers that dscheck starts.
+
+        It is empty in a simulation, which they cannot reach, and which must repeat exactly.
+        """
+        return "" if self.schema_name or get_runtime().is_simulated else create_password()
+
+    def _start_as_role(self, scripts: Sequence[str], password: str = "") -> None:
         """Start the system for an application's own clients, and run its scripts, such as a schema."""
-        self._is_role = True
+        self._is_role, self._private_password = True, password
         self._start_supported()
         for script in scripts:
             self._run_setup_script(script)

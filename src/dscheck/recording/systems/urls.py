@@ -43,6 +43,12 @@ def invalid_url_error(url: str, reason: str) -> DscheckError:
     return DscheckError(message)
 
 
+def format_login(user: str, password: str) -> str:
+    """Return what precedes the host in the URL of a private server, whose password needs no escapes."""
+    login = f"{user}:{password}" if password else user
+    return login and f"{login}@"
+
+
 def split_nodes(url: str) -> list[str]:
     if not (parts := _AUTHORITY.fullmatch(url)):
         return [url]

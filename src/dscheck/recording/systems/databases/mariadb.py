@@ -171,21 +171,38 @@ class MariaDB(DatabaseServer):
             "--skip-log-bin",
             # without syncs, commits still survive a crash of the server process
             f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
-            *(self._admit_other_hosts() if host else []),
+            *self._set_up_root(data, admits_other_hosts=host is not None),
             *self._list_user_options(server, data),
         ]
-        self.url = f"mysql://root:@{address}:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
+        login = f"root:{self._private_password}"  # even an empty password overrides ~/.my.cnf
+        self.url = f"mysql://{login}@{address}:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
         self.servers = [Server([server, *options], self.folder / f"{self.name}.log", "mysql", host)]
         self.restart()
         with self.explain_errors(), closing(self._open()) as connection:
             connection.cursor().execute("CREATE DATABASE dscheck")
         self._database = "dscheck"
 
-    def _admit_other_hosts(self) -> list[str]:
-        """Return the options by which root can log in from any address, and that avoid `io_submit`."""
+    def _set_up_root(self, data: Path, *, admits_other_hosts: bool) -> list[str]:
+        """Return the options for a script that the server runs before it accepts any connection."""
         file = self.folder / "grant.sql"
-        file.write_text("CREATE USER IF NOT EXISTS root;\nGRANT ALL ON *.* TO root;\n", "utf-8")
-        return [f"--init-file={file}", "--skip-name-resolve", "--innodb-use-native-aio=0"]
+        statements, options = [], [f"--init-file={file}"]
+        if admits_other_hosts:
+            statements += ["CREATE USER IF NOT EXISTS root", "GRANT ALL ON *.* TO root"]
+            options += ["--skip-name-resolve", "--innodb-use-native-aio=0"]  # the latter avoids `io_submit`
+        if self._private_password:
+            statements += self._list_password_statements()
+            file.touch(0o600)
+            os.chown(file, data.stat().st_uid, -1)
+        if not statements:
+            return []
+        file.write_text("".join(f"{statement};\n" for statement in statements), "utf-8")
+        return options
+
+    def _list_password_statements(self) -> list[str]:
+        """The installation has made an account root for each name of this machine."""
+        hashed = f"PASSWORD('{self._private_password}')"
+        login = f"JSON_SET(priv, '$.plugin', 'mysql_native_password', '$.authentication_string', {hashed})"
+        return [f"UPDATE mysql.global_priv SET priv = {login} WHERE user = 'root'", "FLUSH PRIVILEGES"]
 
     def _list_user_options(self, server: Path, data: Path) -> list[str]:
         """Return the user's settings as options, which must have their full names.
@@ -470,3 +487,7 @@ class MySQL(MariaDB):
             options.append("--innodb-flush-method=nosync")
         run_setup_command([server, *options, "--initialize-insecure"], user="mysql")
         return [*options, "--loose-mysqlx=OFF"]  # the X plugin would listen on all interfaces
+
+    def _list_password_statements(self) -> list[str]:
+        accounts = ("root@localhost", "root@'%'")
+        return [f"ALTER USER IF EXISTS {one} IDENTIFIED BY '{self._private_password}'" for one in accounts]

@@ -12,11 +12,14 @@ id that it reports is made up.
 
 from __future__ import annotations
 
+import hmac
 import os
 import re
 import signal
+from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import closing, nullcontext, suppress
+from hashlib import pbkdf2_hmac, sha256
 from pathlib import Path
 from typing import Any, ClassVar, Final, NamedTuple
 
@@ -34,7 +37,7 @@ from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED, TRANSACTION_END
 from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.server_settings import SettingRules, normalize_name
-from dscheck.recording.systems.urls import invalid_url_error, parse_url
+from dscheck.recording.systems.urls import format_login, invalid_url_error, parse_url
 
 _PROGRAM: Final = Program(
     "postgres", "postgresql", "PostgreSQL", ("usr/lib/postgresql/*/bin", "usr/pgsql-*/bin")
@@ -55,10 +58,11 @@ _SELECT_BLOCKED: Final = (
     "WHERE application_name = ? AND wait_event_type = 'Lock' AND pg_catalog.pg_blocking_pids(pid) <> '{}'"
 )
 _SELECT_CURRENT_SCHEMA: Final = "SELECT pg_catalog.current_schema()"
-_GIVEN_OPTIONS: Final = frozenset({"host", "port", "user", "dbname", "connect_timeout"})
+_GIVEN_OPTIONS: Final = frozenset({"host", "port", "user", "password", "dbname", "connect_timeout"})
 """The options of libpq that every connection to a private server has."""
 _NEUTRAL_OPTIONS: Final = {
     "sslcertmode": "allow",
+    "require_auth": "!sspi",  # any other method
     "client_encoding": "UTF8",
     "min_protocol_version": "3.0",
     "max_protocol_version": "3.0",
@@ -103,20 +107,35 @@ class Postgres(DatabaseServer):
             self._create_schema()
             return
         [host], port = self.network.hosts, find_free_port()
-        self.url = f"postgresql://postgres@{host.address}:{host.reached_at(port)}/postgres"
+        self.url = self._format_url(host, host.reached_at(port))
         self.servers = [self.create_server(self.init_data_folder("postgres"), host, port, {})]
         self.restart()
+
+    def _format_url(self, host: Host, port: int) -> str:
+        return (
+            f"postgresql://{format_login('postgres', self._private_password)}{host.address}:{port}/postgres"
+        )
+
+    @property
+    def _login_method(self) -> str:
+        """Every client knows `password`, while some refuse SCRAM with a verifier as cheap as ours."""
+        return "password" if self._private_password else "trust"
 
     def init_data_folder(self, name: str) -> Path:
         """Create a data folder with an empty database cluster, and return it."""
         create_owned_folder(data := self.folder / name, "postgres")
-        options = ("-D", data, "-A", "trust", "-U", "postgres", "--locale=C", "--encoding=UTF8", "--no-sync")
+        options: list[str | Path] = ["-D", data, "-A", self._login_method, "-U", "postgres"]
+        options += ["--locale=C", "--encoding=UTF8", "--no-sync"]
+        if self._private_password:
+            (file := self.folder / "verifier").write_text(_build_verifier(self._private_password), "utf-8")
+            file.chmod(0o644)  # initdb may run as another user
+            options.append(f"--pwfile={file}")
         is_simulated = get_runtime().is_simulated
         small_log = ["--wal-segsize=1"] if is_simulated else []  # each run copies the folder
         initdb = _PROGRAM.find_companion("initdb", self.find_server())
         run_setup_command([initdb, *options, *small_log], user="postgres")
         if self.network.hosts[0].address != Host.address:  # its clients have an address of their own
-            (data / "pg_hba.conf").write_text("host all all samenet trust\n", "utf-8")
+            (data / "pg_hba.conf").write_text(f"host all all samenet {self._login_method}\n", "utf-8")
         return data
 
     def create_server(self, data: Path, host: Host, port: int, extra_settings: Mapping[str, str]) -> Server:
@@ -135,6 +154,8 @@ class Postgres(DatabaseServer):
         # A replica connects to its primary with libpq too. A simulated server inherits no variables.
         defaults = [] if get_runtime().is_simulated else _list_defaults(self.module)
         variables = {default.variable: default.value for default in defaults}
+        if self._private_password:  # `ps` would show it in `primary_conninfo`
+            variables["PGPASSWORD"] = self._private_password
         command: list[str | Path] = [self.find_server(), "-D", data, *options]
         return Server(command, data.with_suffix(".log"), "postgres", host, variables)
 
@@ -286,6 +307,18 @@ class Postgres(DatabaseServer):
 
     def _reports_no_transaction(self, connection: Any) -> bool:
         return bool(connection.info.transaction_status == self.module.pq.TransactionStatus.IDLE)
+
+
+def _build_verifier(password: str) -> str:
+    """Return what PostgreSQL stores in place of a password (RFC 5802).
+
+    The usual 4,096 iterations would delay each login by milliseconds. A random password needs only one.
+    """
+    salt = os.urandom(16)
+    salted = pbkdf2_hmac("sha256", password.encode(), salt, 1)
+    stored_key = sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+    parts = salt, stored_key, hmac.digest(salted, b"Server Key", "sha256")
+    return "SCRAM-SHA-256$1:{}${}:{}".format(*(b64encode(part).decode() for part in parts))
 
 
 class _Default(NamedTuple):

@@ -43,10 +43,11 @@ class Replicated(Postgres):
             raise DscheckError("the replicas would use your service to reach their primary: unset PGSERVICE")
         hosts, primary_data = self.network.hosts, self.init_data_folder("primary")
         self.ports = [find_free_port() for _ in hosts]
-        (primary_data / "pg_hba.conf").write_text("host all,replication all samenet trust\n", "utf-8")
+        rule = f"host all,replication all samenet {self._login_method}\n"
+        (primary_data / "pg_hba.conf").write_text(rule, "utf-8")
         # All nodes get the same settings. A node is a replica if its folder has the file `standby.signal`.
         settings = {
-            "primary_conninfo": self._url(0),
+            "primary_conninfo": f"postgresql://postgres@{hosts[0].address}:{self.ports[0]}/postgres",
             "synchronous_standby_names": f"{len(hosts) - 1} (*)",  # wait for all replicas, of any name
             "synchronous_commit": "local",  # the level overrides this in each transaction
             "hot_standby_feedback": "on",  # otherwise readers would delay replay
@@ -62,7 +63,7 @@ class Replicated(Postgres):
         self.launch()
 
     def _url(self, node: int) -> str:
-        return f"postgresql://postgres@{self.network.hosts[node].address}:{self.ports[node]}/postgres"
+        return self._format_url(self.network.hosts[node], self.ports[node])
 
     def connect(self, node: int = 0) -> Any:
         """Connect from the node's own host, so that partitions between nodes do not affect clients."""

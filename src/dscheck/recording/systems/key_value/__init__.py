@@ -8,4 +8,5 @@ In reading order:
     endpoint                           the nodes, login and TLS settings in the URL of a user's server
     key_space                          the key prefix that keeps a run apart from the user's data there
     etcd_keys, redis_keys              its subclasses
+    room                               keeps a run from filling that server
 """

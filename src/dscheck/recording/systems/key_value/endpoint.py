@@ -29,7 +29,7 @@ _CLUSTER_TIMEOUT_SECONDS: Final = 2.0
 pause still lasts."""
 _TLS_SCHEMES: Final = ("rediss", "valkeys", "etcds")
 _TLS_PARAMETERS: Final = ("cacert", "cert", "key", "insecure")
-_PARAMETERS: Final = ("user", "password", "db", "prefix", *_TLS_PARAMETERS)
+_PARAMETERS: Final = ("user", "password", "db", "prefix", "may_fill", *_TLS_PARAMETERS)
 _SYNONYMS: Final = {
     "username": "user",
     "ssl_ca_certs": "cacert",
@@ -53,6 +53,8 @@ class Endpoint:
     prefix: str
     """A recording keeps its keys under a prefix of its own, which begins with this text. It is for accounts
     that may write only some keys."""
+    may_fill: bool
+    """Whether the user accepts that a run fills the server, at the cost of their own data."""
     tls: ssl.SSLContext | None
     timeout: float
 
@@ -124,6 +126,7 @@ def parse_endpoints(url: str, default_port: int, defaults: dict[str, str]) -> li
             password=settings.get("password", ""),
             database=settings.get("db", ""),
             prefix=settings.get("prefix", ""),
+            may_fill=_parse_flag(settings, "may_fill"),
             tls=tls,
             timeout=_TIMEOUT_SECONDS if len(nodes) == 1 else _CLUSTER_TIMEOUT_SECONDS,
         )
@@ -135,13 +138,18 @@ def _decode(text: str) -> str:
     return unquote(text, errors="surrogateescape")
 
 
+def _parse_flag(settings: dict[str, str], name: str) -> bool:
+    if (value := settings.get(name, "false").lower()) not in ("true", "false", "1", "0"):
+        raise DscheckError(f"the URL's parameter {name} must be true or false")
+    return value in ("true", "1")
+
+
 def _create_tls_context(settings: dict[str, str]) -> ssl.SSLContext:
     """Return a context that verifies the certificate and the host name, unless `insecure` is true."""
     authority, certificate, key = (
         os.path.expanduser(settings.get(name, "")) or None for name in ("cacert", "cert", "key")
     )
-    if (insecure := settings.get("insecure", "false").lower()) not in ("true", "false", "1", "0"):
-        raise DscheckError("the URL's parameter insecure must be true or false")
+    is_insecure = _parse_flag(settings, "insecure")
     if key and not certificate:
         raise DscheckError(f"the key {key} needs its certificate: add cert=FILE to the URL")
     try:
@@ -149,7 +157,7 @@ def _create_tls_context(settings: dict[str, str]) -> ssl.SSLContext:
     except (OSError, ValueError) as error:
         raise DscheckError(f"cannot load the CA file {authority}: {error}; name a PEM file") from None
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # on since Python 3.13; it rejects most private CAs
-    if insecure in ("true", "1"):
+    if is_insecure:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     try:
         if certificate:

@@ -164,6 +164,8 @@ class EtcdSession(Session):
 
     def request(self, path: str, body: object) -> dict[str, Any]:
         """Like `run`, but also for requests that name no key of the run."""
+        if self._key_space:
+            self._key_space.room.spend([body])
         self._connection = self._connection or self._system.connect(self._node)
         try:
             if self._key_space:

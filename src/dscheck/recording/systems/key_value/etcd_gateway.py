@@ -13,6 +13,7 @@ The gateway needs only `http.client`, whereas the library `etcd3` needs an old p
 from __future__ import annotations
 
 import json
+import re
 import socket
 from base64 import b64decode, b64encode
 from contextlib import closing, suppress
@@ -44,6 +45,11 @@ class GatewayConnection:
         if not isinstance(reply := json.loads(self._send(path, body, token).read()), dict):
             raise ValueError("the reply is not a JSON object")
         return reply
+
+    def read_metrics(self) -> dict[str, str]:
+        """Return the metrics that have no labels. They need no login."""
+        text = self._send("/metrics", None, "").read().decode(errors="replace")
+        return dict(re.findall(r"(?m)^(\w+) (\S+)$", text))
 
     def open_stream(self, path: str, body: object, token: str = "") -> GatewayStream:
         """Send a request that has many replies. The stream takes over the connection."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from contextlib import closing
 from http.client import HTTPException
 from secrets import randbelow
@@ -23,6 +24,7 @@ from dscheck.recording.systems.key_value.etcd_gateway import (
     select_prefix,
 )
 from dscheck.recording.systems.key_value.key_space import KeySpace
+from dscheck.recording.systems.key_value.room import Usage
 from dscheck.recording.systems.programs import require_supported
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.systems.urls import invalid_url_error
@@ -31,6 +33,9 @@ _LEASE_IDS: Final = 1 << 32
 """The size of a run's range of lease ids. Leases have no names, so a prefix cannot separate them."""
 _STALE_TOKEN: Final = re.compile("invalid auth token|revision of auth store is old|revision in header is old")
 _KEY_REQUESTS: Final = ("kv/range", "kv/put", "kv/deleterange", "kv/txn")
+_QUOTA: Final = "etcd_server_quota_backend_bytes"
+_SIZE: Final = "etcd_mvcc_db_total_size_in_bytes"
+_MEASURING_SECONDS: Final = 5.0
 
 
 class EtcdKeys(KeySpace):
@@ -121,6 +126,26 @@ class EtcdKeys(KeySpace):
     def _is_empty(self) -> bool:
         reply = self._request_once("kv/range", {**select_prefix(self.prefix), "count_only": True})
         return not int(reply.get("count", 0)) and not self._list_leases()
+
+    def _watch_room(self) -> None:
+        self.room.watch(self._measure, _MEASURING_SECONDS)
+
+    def _measure(self) -> Usage:
+        """Return the usage of the fullest node that responds: the alarm of one stops the whole cluster."""
+        free, problem = [], "/metrics does not report the quota"
+        for node in range(len(self.endpoints)):
+            try:
+                with closing(self.connect(node)) as connection:
+                    metrics = connection.read_metrics()
+            except (NoEffect, OSError, HTTPException) as error:
+                problem = f"GET /metrics: {error}"
+                continue
+            if _QUOTA in metrics and _SIZE in metrics:
+                quota = float(metrics[_QUOTA])  # it is negative if there is none
+                free.append(int(quota - float(metrics[_SIZE])) if quota > 0 else sys.maxsize)
+        if not free:
+            raise NoEffect(problem)
+        return Usage(min(free), "at its quota the cluster becomes read-only")
 
     def _probe_removal(self) -> None:
         self._request_once("kv/deleterange", select_prefix(self.prefix))

@@ -19,6 +19,7 @@ from dscheck.recording.processes import wait_until
 from dscheck.recording.systems.connecting import find_advice, foreign_node_error, strip_noise
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.key_value.endpoint import Endpoint
+from dscheck.recording.systems.key_value.room import Room
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.systems.urls import list_addresses
 
@@ -41,6 +42,7 @@ class KeySpace(ABC):
         self.prefix = f"{endpoints[0].prefix}{name}:"
         self.version = ""
         """The product name and version, once the prefix is reserved."""
+        self.room = Room(self.label)
         self._is_owned = False
         """Whether `reserve` found the prefix unused, so that `release` may delete all keys that have it."""
 
@@ -57,6 +59,10 @@ class KeySpace(ABC):
         """Return whether the server has nothing that `_remove` would remove."""
 
     @abstractmethod
+    def _watch_room(self) -> None:
+        """Call `room.watch`."""
+
+    @abstractmethod
     def _probe_removal(self) -> None:
         """Delete a key that does not exist, to find a missing permission before anything is written."""
 
@@ -69,7 +75,7 @@ class KeySpace(ABC):
         """Return the fix for an error message of the server; empty if there is none."""
 
     def reserve(self) -> None:
-        """Check the server, the login and the permissions. Raises DscheckError."""
+        """Check the server, the login, the permissions and the room. Raises DscheckError."""
         nodes = range(len(self.endpoints))
         for node in nodes:
             with self._explain_errors(node):
@@ -78,6 +84,8 @@ class KeySpace(ABC):
             if not self._is_empty():
                 raise DscheckError(f"{self.label}: the key prefix {self.prefix} is in use; run again")
             self._probe_removal()
+            if not self.endpoints[0].may_fill:
+                self._watch_room()
         # `_shares_data` may write a key, which `release` must remove even if that check fails.
         self._is_owned = True
         if len(nodes) > 1:  # unrelated servers would look like a cluster that loses writes

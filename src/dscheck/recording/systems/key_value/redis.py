@@ -135,7 +135,11 @@ class Redis(System):
     def create_server(self, executable: str, name: str, host: Host, port: int, *settings: str) -> Server:
         """Return a Redis or Sentinel server with its own configuration file, which it rewrites as it runs."""
         folder = self.folder / name
-        folder.mkdir()
+        folder.mkdir(0o700 if self._private_password else 0o777)
+        if password := self._private_password:
+            is_sentinel = executable == "redis-sentinel"
+            to_primary = "sentinel auth-pass primary" if is_sentinel else "masterauth"
+            settings += (f"requirepass {password}", f"{to_primary} {password}")
         basics = (f"bind {host.address}", f"port {port}", f'dir "{folder}"', "protected-mode no")
         announce = "sentinel announce" if executable == "redis-sentinel" else "replica-announce"
         announcements = (f"{announce}-ip {host.address}", f"{announce}-port {host.reached_at(port)}")
@@ -177,18 +181,28 @@ class Redis(System):
             for command in (("REPLICAOF", *target), ("CONFIG", "REWRITE"))
         )
 
+    def _connect(self, node: int, address: str, port: int) -> RespConnection:
+        """Connect from a node's host to a private server, and log in. Raises NoEffect on failure."""
+        connection = RespConnection(open_connection(self.network.hosts[node], address, port))
+        if self._private_password:
+            try:
+                connection.execute("AUTH", self._private_password)
+            except (NoEffect, OSError) as error:
+                connection.close()
+                raise NoEffect(str(error)) from error
+        return connection
+
     def connect_locally(self, node: int) -> RespConnection:
         """Connect from a node's host to the server on that host."""
         if self.key_space:
             return self.key_space.connect(node)
-        host = self.network.hosts[node]
-        return RespConnection(open_connection(host, host.address, self.ports[node]))
+        return self._connect(node, self.network.hosts[node].address, self.ports[node])
 
     def connect_to_primary(self, node: int) -> RespConnection:
         """Connect from a node's host to the primary."""
         if self.key_space:
             return self.key_space.connect_to_primary(node)
-        return RespConnection(open_connection(self.network.hosts[node], *self._primary_address))
+        return self._connect(node, *self._primary_address)
 
     def version(self) -> str:
         if self.key_space:
@@ -273,13 +287,12 @@ class Sentinel(Redis):
         return bool(_try_command(self._connect_to_sentinel, node, "PING") == "PONG")
 
     def _connect_to_sentinel(self, node: int) -> RespConnection:
-        host = self.network.hosts[node]
-        return RespConnection(open_connection(host, host.address, self._sentinel_ports[node]))
+        return self._connect(node, self.network.hosts[node].address, self._sentinel_ports[node])
 
     def connect_to_primary(self, node: int) -> RespConnection:
         with closing(self._connect_to_sentinel(node)) as sentinel:
             address, port = sentinel.execute("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "primary")
-        return RespConnection(open_connection(self.network.hosts[node], address, int(port)))
+        return self._connect(node, address, int(port))
 
     def leader(self) -> int | None:
         """Return the leader, provided that all sentinels agree on it and have discovered each other."""
@@ -353,6 +366,8 @@ class RedisSession(Consumer):
         return self._connections[role]
 
     def _execute(self, role: str, *words: Any) -> Any:
+        if key_space := self._system.key_space:
+            key_space.room.spend(words)
         connection = self._connect(role)
         try:
             return connection.execute(*words)

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
 from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
@@ -20,6 +20,7 @@ from dscheck.recording.systems.connecting import REPLICATION_TIMEOUT_SECONDS, co
 from dscheck.recording.systems.key_value.endpoint import parse_endpoints
 from dscheck.recording.systems.key_value.key_space import KeySpace
 from dscheck.recording.systems.key_value.resp import RespConnection
+from dscheck.recording.systems.key_value.room import Room, Usage
 from dscheck.recording.systems.programs import require_supported
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.systems.urls import invalid_url_error
@@ -28,6 +29,7 @@ _KEYLESS_COMMANDS: Final = frozenset({"PING", "ECHO", "TIME", "MULTI", "EXEC", "
 """The commands without keys that a workload may send."""
 _ESCAPING_COMMANDS: Final = frozenset({"MOVE", "COPY", "MIGRATE"})
 """The commands that can write to another database, where the keys would stay."""
+_MEASURING_SECONDS: Final = 0.1
 
 
 class RedisKeys(KeySpace):
@@ -84,6 +86,10 @@ class RedisKeys(KeySpace):
 
     def _inspect(self, node: int) -> None:
         with closing(self.connect(node)) as connection:
+            # This comes first, since Redis needs memory even for the statistics of each new command.
+            if not self.endpoints[node].may_fill:
+                with suppress(NoEffect):  # `_watch_room` reports that, if the node is otherwise usable
+                    self.room.require(_read_usage(connection.execute("INFO")))
             self.version, mode, role = describe_server(connection)
         require_supported(self.version, self.label)
         if mode == "sentinel":
@@ -124,6 +130,13 @@ class RedisKeys(KeySpace):
         with closing(self.connect_to_primary()) as connection:
             return not any(self._scan(connection))
 
+    def _watch_room(self) -> None:
+        def request_info() -> str:
+            with closing(self.connect_to_primary()) as connection:
+                return str(connection.execute("INFO"))
+
+        watch_memory(self.room, request_info)
+
     def _probe_removal(self) -> None:
         with closing(self.connect_to_primary()) as connection:
             connection.execute("UNLINK", self.prefix)
@@ -138,7 +151,9 @@ class RedisKeys(KeySpace):
         if message.startswith(("NOAUTH", "WRONGPASS")):
             return f"give the user in the URL, and the password there or in {self._password_variable}"
         if message.startswith("NOPERM"):
-            return f"a run needs SCAN, UNLINK and the keys {self.prefix}*; ?prefix=TEXT sets their start"
+            return (
+                f"a run needs INFO, SCAN, UNLINK and the keys {self.prefix}*; ?prefix=TEXT sets their start"
+            )
         if "MOVED " in message:
             return "name every node of the Redis Cluster, as in redis://a:6379,b:6379,c:6379"
         if "CLUSTERDOWN " in message:
@@ -163,6 +178,28 @@ class RedisKeys(KeySpace):
             raise self.refuse(" ".join([command, *keys]))
 
 
+def watch_memory(room: Room, request_info: Callable[[], str]) -> None:
+    """Keep the room below `maxmemory`, unless the server has no limit or no keys before the run."""
+    room.watch(lambda: _read_usage(request_info()), _MEASURING_SECONDS)
+
+
+def _read_usage(text: str) -> Usage | None:
+    info = _parse_info(text)
+    if "sentinel_masters" in info:  # it has no data, and is refused later
+        return None
+    if not all(info.get(name, "").isdecimal() for name in ("maxmemory", "used_memory")):
+        raise NoEffect("INFO does not report maxmemory")
+    if not (int(info["maxmemory"]) and any(re.fullmatch(r"db\d+", name) for name in info)):
+        return None
+    effect = "refuses your writes" if info.get("maxmemory_policy") == "noeviction" else "evicts your keys"
+    free, evicted = int(info["maxmemory"]) - int(info["used_memory"]), int(info.get("evicted_keys", 0))
+    return Usage(free, f"at its maxmemory the server {effect}", info.get("run_id", ""), evicted)
+
+
+def _parse_info(text: str) -> dict[str, str]:
+    return dict(re.findall(r"\b(\w++):(\S+)", text))
+
+
 class ServerDescription(NamedTuple):
     version: str
     """With the product, as in "Redis 7.0.15"."""
@@ -179,7 +216,7 @@ def describe_server(connection: RespConnection) -> ServerDescription:
     except NoEffect as error:
         if "unknown command" not in str(error).lower():
             raise
-        info = dict(re.findall(r"\b(\w++):(\S+)", connection.execute("INFO")))  # before Redis 6, or a proxy
+        info = _parse_info(connection.execute("INFO"))  # before Redis 6, or a proxy
         product = info.get("server_name", "redis")
         role = "replica" if info.get("role") == "slave" else ""
         mode = info.get("redis_mode") or info.get("server_mode") or ""

@@ -7,5 +7,6 @@
 * `sessions`: what each wire protocol implements.
 * `routines`: where stored routines pause, so that their statements are steps.
 * `relay`: stands between the clients and the servers.
+* `peers`: which user a client of the relay is.
 * `sqlite/`, `postgres/`, `mysql/`, `redis/`: the databases.
 """

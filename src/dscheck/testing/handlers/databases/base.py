@@ -251,7 +251,7 @@ class Database:
 
     @property
     def password(self) -> str:
-        """The password in `url`. It is never that of your own server."""
+        """The password in `url`. It is random, and never that of your own server."""
         return unquote(urlsplit(self.url).password or "")
 
     @property

@@ -33,6 +33,9 @@ _LONG_TIMEOUT_SECONDS: Final = 50
 _POLL_SECONDS: Final = 0.01
 """Outside of a test, blocked requests are polled at this interval."""
 
+type SessionFactory = Callable[[socket.socket], Session]
+"""It gets the client's socket, only to identify the client."""
+
 
 class Controller(Protocol):
     """The running test."""
@@ -278,7 +281,7 @@ class Relay:
             gc.disable()
         return was_enabled
 
-    def listen(self, store: Store, create_session: Callable[[], Session], cleanup: ExitStack) -> int:
+    def listen(self, store: Store, create_session: SessionFactory, cleanup: ExitStack) -> int:
         """Accept the clients of a store until `cleanup` is closed, and return the port."""
         listener = cleanup.enter_context(socket.create_server((HOST, 0)))
         port: int = listener.getsockname()[1]
@@ -338,10 +341,10 @@ class Relay:
                     self.report(error)
                 is_polling = any(link.request and not link.is_claimed for link in self.links)
 
-    def _accept(self, listener: socket.socket, store: Store, create_session: Callable[[], Session]) -> None:
+    def _accept(self, listener: socket.socket, store: Store, create_session: SessionFactory) -> None:
         client, (_, port) = listener.accept()
         try:
-            link = Link(self, store, client, port, create_session())
+            link = Link(self, store, client, port, create_session(client))
         except Exception as error:
             self.report(error)
             client.close()

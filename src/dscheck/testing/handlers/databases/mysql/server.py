@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
+from dscheck.common.redaction import create_password
 from dscheck.recording.systems.databases.mariadb import MariaDB, MySQL
 from dscheck.recording.systems.launching import connect_driver, launch
 from dscheck.recording.systems.urls import parse_url, split_nodes
@@ -52,7 +53,7 @@ class Server:
         self.is_mariadb = "MariaDB" in self.version
         self.name = system.schema_name or "dscheck"
         """Of the database, and of the account."""
-        self.client_password = token_hex(12) if url else ""
+        self.client_password = create_password()
         if not self.is_mariadb and self.admin.run("SELECT @@performance_schema") != [(1,)]:
             raise DscheckError(
                 "dscheck cannot see who waits for a lock: start MySQL with performance_schema=ON"
@@ -64,7 +65,7 @@ class Server:
             if not self.is_mariadb:
                 self.admin.run("SELECT 1 FROM performance_schema.data_lock_waits, performance_schema.threads")
             # The password's prefix satisfies the usual policies.
-            self._url = self._create_account(f"Aa1-{token_hex(14)}" if url else "", cleanup)
+            self._url = self._create_account(f"Aa1-{token_hex(14)}", cleanup)
         except DscheckError as error:
             raise DscheckError(
                 f"{error}; log in as root, or as a user with PROCESS, CREATE USER, SELECT on "
@@ -157,7 +158,7 @@ class Server:
         """Return its URL."""
         [(host,)] = self.admin.run("SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', -1)")
         self.admin.run("CREATE USER %s@%s IDENTIFIED BY %s", self.name, host, password)
-        if password:
+        if self._system.schema_name:
             cleanup.callback(self.admin.run, "DROP USER %s@%s", self.name, host)
             cleanup.callback(self._system.stop)  # first, since MySQL keeps an account that has defined a view
         self.admin.run(f"GRANT ALL ON {self.name}.* TO %s@%s", self.name, host)

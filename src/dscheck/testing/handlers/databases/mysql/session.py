@@ -76,7 +76,10 @@ class MysqlSession(Session):
     has_locked_tables: bool
     _may_hold_names: bool
 
-    def __init__(self, server: Server, waits: Waits, snapshot: Snapshot, schema: SharedSchema) -> None:
+    def __init__(
+        self, server: Server, waits: Waits, snapshot: Snapshot, schema: SharedSchema, password: str
+    ) -> None:
+        """The client must log in with `password`, unless that is empty."""
         self.server, self.waits, self._snapshot = server, waits, snapshot
         self._socket, self.id = server.open_socket()
         self._tracker = Tracker(schema, partial(server.has_read_view, self.id))
@@ -91,7 +94,7 @@ class MysqlSession(Session):
         """To the last command."""
         self._statement = Statement("")
         self._client = Stream()
-        self._login = Login(server.version, server.client_password)
+        self._login = Login(server.version, password)
         self._output = bytearray(self._client.frame(self._login.greet(self.id)))
         self._login_replies: list[bytes] = []
         """Those to a change of the user, which the client gets once its session is reset."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import socket
 import warnings
 from contextlib import ExitStack
-from functools import partial
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.systems.databases.mariadb import MariaDB, MySQL
@@ -14,6 +14,7 @@ from dscheck.testing.handlers.databases.mysql.server import Server
 from dscheck.testing.handlers.databases.mysql.session import MysqlSession
 from dscheck.testing.handlers.databases.mysql.snapshot import Snapshot
 from dscheck.testing.handlers.databases.mysql.waits import Waits
+from dscheck.testing.handlers.databases.peers import is_own_user
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
 
 
@@ -26,10 +27,14 @@ class MariadbStore(SqlServerStore):
         except DscheckError as error:
             raise error.with_traceback(None) from None  # pytest would print the URL as an argument
         self._snapshot, self._schema = Snapshot(server), SharedSchema(self.footprints)
-        create_session = partial(MysqlSession, server, Waits(server), self._snapshot, self._schema)
+        waits = Waits(server)
+
+        def create_session(client: socket.socket) -> MysqlSession:
+            password = "" if not self.server_url and is_own_user(client) else server.client_password
+            return MysqlSession(server, waits, self._snapshot, self._schema, password)
+
         port = get_relay().listen(self, create_session, cleanup)
-        login = f"{server.name}:{server.client_password}".removesuffix(":")
-        return f"mysql://{login}@{HOST}:{port}/{server.name}"
+        return f"mysql://{server.name}:{server.client_password}@{HOST}:{port}/{server.name}"
 
     def save(self) -> None:
         get_relay().pump()  # a client that has disconnected has no transaction

@@ -16,6 +16,7 @@ from secrets import token_hex
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import create_password
 from dscheck.recording.systems.databases.postgres import Postgres
 from dscheck.testing.handlers.databases.footprints import FootprintLog
 from dscheck.testing.handlers.databases.postgres.backend import Backend, ServerError
@@ -61,7 +62,7 @@ class Server:
         self._system, self.footprints = system, footprints
         self.is_private = not system.schema_name
         self.database = f"dscheck_{token_hex(6)}"
-        self.password = token_hex(16)
+        self.password = create_password()
         """That of the relay."""
         self.has_new_defaults = False
         """Whether a client may have changed the settings of new sessions since the data was saved."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Final
@@ -63,7 +62,7 @@ class PostgresStore(SqlServerStore):
         self._sessions: dict[bytes, PostgresSession] = {}
         self._restores = 0
         self._least_skip = next(_least_skips)
-        port = get_relay().listen(self, partial(PostgresSession, server, self._sessions), cleanup)
+        port = get_relay().listen(self, lambda _: PostgresSession(server, self._sessions), cleanup)
         return f"postgresql://{quote(server.user, safe='')}:{server.password}@{HOST}:{port}/{server.database}"
 
     def _start(self, cleanup: ExitStack) -> Postgres:

@@ -12,6 +12,7 @@ from secrets import token_hex
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.key_value.room import Room
 from dscheck.testing.handlers.databases.redis.commands import (
     EVAL,
     SUBSCRIPTIONS,
@@ -51,11 +52,9 @@ _SCRIPT_PRELUDE: Final = b"""
 class Guard:
     """Claims an empty database other than 0 and `avoided`, for as long as `admin` is connected."""
 
-    def __init__(self, admin: Connection, avoided: int) -> None:
+    def __init__(self, admin: Connection, avoided: int, room: Room) -> None:
         self.number = _claim_database(admin, avoided)
-        self.password = token_hex(12)
-        """For the clients of the relay."""
-        self._admin = admin
+        self._admin, self._room = admin, room
         self._prefix = f"dscheck_{token_hex(4)}:".encode()
         self._word_hashes: set[int] = set()
         """Of everything that may be a key of our clients."""
@@ -73,6 +72,7 @@ class Guard:
             raise self._refuse(name)
         if name == "SELECT" and words[1:] != [b"%d" % self.number]:
             raise self._refuse("SELECT of another database")
+        self._room.spend(words)
         self._word_hashes.update(map(hash, words))
         if name in EVAL and len(words) > 1:
             return [words[0], add_prelude(words[1], _SCRIPT_PRELUDE % self._prefix), *words[2:]]

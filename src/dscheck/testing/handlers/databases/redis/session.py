@@ -9,6 +9,7 @@ from secrets import compare_digest, token_hex
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.redaction import create_password
 from dscheck.testing.handlers.databases.base import Trait
 from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint, FootprintLog
 from dscheck.testing.handlers.databases.redis import commands
@@ -33,20 +34,22 @@ class Server:
     guard: Guard | None
     footprints: FootprintLog
     commands: Commands
+    password: str = field(default_factory=create_password, repr=False)
+    """For the clients of the relay."""
     clock: Clock = field(default_factory=Clock)
     scripts: dict[bytes, bytes] = field(default_factory=dict)
     """The source of the clients' scripts, by hash."""
 
 
 class RedisSession(Session):
-    def __init__(self, server: Server, connection: Connection) -> None:
+    def __init__(self, server: Server, connection: Connection, *, is_logged_in: bool) -> None:
         self.server, self.connection = server, connection
         self.id: int = connection.call("CLIENT", "ID")
         self.queue: list[_Command] | None = None
         """The commands since MULTI."""
         self.is_blocked = False
         self._input, self._output = bytearray(), bytearray()
-        self._is_logged_in = server.guard is None
+        self._is_logged_in = is_logged_in
         self._watched_keys: list[bytes] = []
         self._channels: set[tuple[bytes, bytes]] = set()
         self._saved_channels: set[tuple[bytes, bytes]] = set()
@@ -182,8 +185,6 @@ class RedisSession(Session):
 
     def _check_login(self, name: str, words: list[bytes]) -> bytes:
         """Remove the relay's password from a command. Return the relay's own reply, if it has one."""
-        if not self.server.guard:
-            return b""
         password = None
         if name == "AUTH":
             password = words[-1]
@@ -193,7 +194,7 @@ class RedisSession(Session):
             del words[start : start + 3]
         if password is None:
             return b"" if self._is_logged_in else b"-NOAUTH Authentication required: give db.password\r\n"
-        if not compare_digest(password, self.server.guard.password.encode()):
+        if not compare_digest(password, self.server.password.encode()):
             return b"-WRONGPASS invalid username-password pair: give db.password\r\n"
         self._is_logged_in = True
         return b"+OK\r\n" if name == "AUTH" else b""

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import socket
 from contextlib import ExitStack, closing, suppress
+from functools import partial
 from shutil import which
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
-from dscheck.common.redaction import redact
 from dscheck.common.simplifications import simplification
 from dscheck.recording.systems.connecting import find_advice
 from dscheck.recording.systems.effects import NoEffect
 from dscheck.recording.systems.key_value.redis import Redis, Valkey
-from dscheck.recording.systems.key_value.redis_keys import RedisKeys
+from dscheck.recording.systems.key_value.redis_keys import RedisKeys, watch_memory
 from dscheck.recording.systems.launching import launch
 from dscheck.recording.systems.programs import require_supported
 from dscheck.testing.handlers.databases.base import RelayedStore, Table, Trait
+from dscheck.testing.handlers.databases.peers import is_own_user
 from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.keys import Keys
@@ -35,9 +37,7 @@ class RedisStore(RelayedStore):
         self._saved: list[bytes] = []
         self._pending_milliseconds = 0.0
         port = get_relay().listen(self, self._create_session, cleanup)
-        if guard:
-            return f"redis://:{guard.password}@{HOST}:{port}/{guard.number}"
-        return f"redis://{HOST}:{port}/0"
+        return f"redis://:{self._server.password}@{HOST}:{port}/{guard.number if guard else 0}"
 
     def save(self) -> None:
         for session in self._list_sessions():
@@ -98,20 +98,25 @@ class RedisStore(RelayedStore):
     def _open_server(self, cleanup: ExitStack) -> Server:
         private_url = "" if self.server_url else _start_private_server(cleanup)
         try:
-            self._endpoint, *others = RedisKeys(self.server_url or private_url, "").endpoints
+            keys = RedisKeys(self.server_url or private_url, "")
         except DscheckError as error:
             raise error.with_traceback(None) from None  # pytest would print the URL as an argument
+        self._endpoint, *others = keys.endpoints
         try:
             admin = cleanup.enter_context(closing(self._connect()))
+        except DscheckError as error:
+            raise DscheckError(f"{keys.label}: {error}") from None
+        if self.server_url and not self._endpoint.may_fill:  # first, since even large replies evict keys
+            watch_memory(keys.room, partial(_request_info, admin))
+        try:
             hello = admin.call("HELLO", 2)
             info = dict(zip(hello[::2], hello[1::2], strict=True))
             require_supported(f"Redis {info[b'version'].decode()}")
             if others or info[b"mode"] != b"standalone" or info[b"role"] != b"master":
                 raise DscheckError("name one primary, and no cluster, sentinel or replica")
-            guard = Guard(admin, int(self._endpoint.database or 0)) if self.server_url else None
+            guard = Guard(admin, int(self._endpoint.database or 0), keys.room) if self.server_url else None
         except DscheckError as error:
-            label = private_url or redact(self.server_url, [self.server_url])
-            raise DscheckError(f"{label}: {error}") from None
+            raise DscheckError(f"{keys.label}: {error}") from None
         if guard:
             cleanup.callback(guard.remove_own_keys)
         return Server(admin, guard, self.footprints, Commands(admin))
@@ -136,11 +141,13 @@ class RedisStore(RelayedStore):
         connection.socket.settimeout(None)
         return connection
 
-    def _create_session(self) -> RedisSession:
+    def _create_session(self, client: socket.socket) -> RedisSession:
         connection = self._connect()
         if self._server.guard:
             connection.call("SELECT", self._server.guard.number)
-        return RedisSession(self._server, connection)
+        return RedisSession(
+            self._server, connection, is_logged_in=not self.server_url and is_own_user(client)
+        )
 
     def _list_sessions(self) -> list[RedisSession]:
         sessions = [link.session for link in get_relay().links if link.store is self]
@@ -153,4 +160,11 @@ def _start_private_server(cleanup: ExitStack) -> str:
         raise DscheckError('database("redis") needs a server: install redis-server, or give the URL of one')
     launcher = Redis if which("redis-server") else Valkey
     system = launch(launcher, cleanup, settings={"appendonly": "no", "save": ""})
-    return f"redis://{HOST}:{system.ports[0]}"
+    return f"redis://:{system._private_password}@{HOST}:{system.ports[0]}"
+
+
+def _request_info(admin: Connection) -> str:
+    try:
+        return str(admin.call("INFO").decode(errors="replace"))
+    except DscheckError as error:
+        raise NoEffect(str(error)) from None
