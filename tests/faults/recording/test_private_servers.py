@@ -53,7 +53,6 @@ def test_variables_of_clients_are_ignored(name, monkeypatch):
     [
         system_param("postgres", "PGSERVICE"),
         system_param("postgres", "PGTZ"),
-        system_param("postgres-replica", "PGSERVICE"),
     ],
 )
 def test_error_names_a_variable_that_cannot_be_overridden(name, variable, monkeypatch):
@@ -91,6 +90,21 @@ def test_other_users_cannot_log_in_or_read_the_password(name):
         commands = [Path(f"/proc/{process}/cmdline") for process in processes]
         for file in (*filter(Path.exists, commands), *list_readable_files(system.folder)):
             assert password.encode() not in file.read_bytes(), file
+
+
+@pytest.mark.parametrize("name", [system_param("nats"), system_param("rabbitmq")])
+def test_a_broker_needs_the_password(name):
+    with load_system_class(name).started() as system:
+        password = system._private_password
+        commands = [Path(f"/proc/{process}/cmdline") for process in system.servers[0].processes]
+        for file in (*filter(Path.exists, commands), *list_readable_files(system.folder)):
+            assert password.encode() not in file.read_bytes(), file
+        with closing(system.session()) as session:
+            session.prepare()
+            session.enqueue(1)
+        system._private_password = ""
+        with closing(system.session()) as session, pytest.raises((NoEffect, *session.errors)):
+            session.enqueue(2)
 
 
 @pytest.mark.parametrize("name", [system_param("redis")])

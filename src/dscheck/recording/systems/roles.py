@@ -15,7 +15,9 @@ from dscheck.recording.systems.urls import format_login
 
 class _Login(NamedTuple):
     user: str
-    variable: str
+    open_login: str
+    """What precedes the host in the URL if there is no password."""
+    variable: str = ""
     """Where the system's own client looks for the password."""
 
 
@@ -25,15 +27,17 @@ _URLS: Final = {
     **dict.fromkeys(("mariadb", "mysql"), "mysql://{login}{address}/dscheck"),
     **dict.fromkeys(("redis", "valkey"), "redis://{login}{address}"),
     "etcd": "http://{address}",
-    "nats": "nats://{address}",
-    "rabbitmq": "amqp://guest:guest@{address}/",
+    "nats": "nats://{login}{address}",
+    "rabbitmq": "amqp://{login}{address}/",
     **dict.fromkeys(("kafka", "memcached", "zookeeper"), "{address}"),
 }
 """The built-in systems that can be a role, each with the form of its URL."""
 _LOGINS: Final = {
-    **dict.fromkeys(("postgres", "postgres-replica"), _Login("postgres", "PGPASSWORD")),
-    **dict.fromkeys(("mariadb", "mysql"), _Login("root", "MYSQL_PWD")),
-    **dict.fromkeys(("redis", "valkey"), _Login("", "REDISCLI_AUTH")),
+    **dict.fromkeys(("postgres", "postgres-replica"), _Login("postgres", "postgres@", "PGPASSWORD")),
+    **dict.fromkeys(("mariadb", "mysql"), _Login("root", "root@", "MYSQL_PWD")),
+    **dict.fromkeys(("redis", "valkey"), _Login("", "", "REDISCLI_AUTH")),
+    "nats": _Login("dscheck", ""),
+    "rabbitmq": _Login("guest", "guest:guest@"),
 }
 """The systems that have a password in real time."""
 
@@ -45,7 +49,7 @@ class Role:
     In `command` and `environment`, `{node.port}` and `{node.folder}` are those of the node that starts.
     `{db.url}`, `{db.address}`, `{db.host}` and `{db.port}` are those of the first replica of the role `db`,
     and `{db.addresses}` lists all replicas, with commas. `$PORT` is the node's port. In real time, a
-    database has a random password, which is `{db.password}` and a part of `{db.url}`.
+    database or broker has a random password, which is `{db.password}` and a part of `{db.url}`.
     """
 
     command: str | Sequence[object] = ""
@@ -71,7 +75,7 @@ class Role:
     statements: Sequence[str] = ()
     """SQL that a built-in database runs before the commands start, such as its schema."""
     is_open: bool = False
-    """Whether a built-in database goes without a password. Every user of the machine can then log in."""
+    """Whether a built-in system goes without a password. Every user of the machine can then log in."""
 
     def __post_init__(self) -> None:
         if type(self.replicas) is not int or not 1 <= self.replicas <= 100:
@@ -117,7 +121,8 @@ class Replicas(tuple[Node, ...]):
 
     @property
     def url(self) -> str:
-        login = format_login(_LOGINS[self.system].user, self.password) if self.system in _LOGINS else ""
+        user, open_login, _ = _LOGINS.get(self.system, _Login("", ""))
+        login = format_login(user, self.password) if self.password else open_login
         return _URLS.get(self.system, "http://{address}").format(login=login, address=self.address)
 
     def __format__(self, _: str) -> str:
@@ -144,7 +149,8 @@ def needs_password(role: Role) -> bool:
 
 def list_password_variables(roles: Mapping[str, Replicas]) -> dict[str, str]:
     """Return the variables with which `psql`, libpq, `mysql` and `redis-cli` need only a host and a port."""
-    return {_LOGINS[role.system].variable: role.password for role in roles.values() if role.password}
+    variables = {_LOGINS[role.system].variable: role.password for role in roles.values() if role.password}
+    return {name: password for name, password in variables.items() if name}
 
 
 def remove_passwords(command: Sequence[str], node: Node, roles: Mapping[str, Replicas]) -> list[str]:

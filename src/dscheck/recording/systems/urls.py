@@ -45,8 +45,7 @@ def invalid_url_error(url: str, reason: str) -> DscheckError:
 
 def format_login(user: str, password: str) -> str:
     """Return what precedes the host in the URL of a private server, whose password needs no escapes."""
-    login = f"{user}:{password}" if password else user
-    return login and f"{login}@"
+    return f"{user}:{password}@" if password else f"{user}@"
 
 
 def split_nodes(url: str) -> list[str]:

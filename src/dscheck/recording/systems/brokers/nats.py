@@ -35,7 +35,11 @@ from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
+from dscheck.recording.systems.urls import format_login
 
+_USER: Final = "dscheck"
+_LOGIN_SECONDS: Final = 60
+"""The server's default would end the connection of a client that a fault has delayed."""
 _STREAM: Final = "dscheck"
 _WORKERS: Final = "workers"
 """The durable consumer that all workers of the queue share."""
@@ -77,19 +81,24 @@ class Nats(System):
         self.ports = [find_free_port() for _ in hosts]
         cluster_ports = [find_free_port() for _ in hosts]
         peers = self.network.reached_at(cluster_ports)
-        routes = ",".join(f"nats://{peer}" for peer in peers)
+        login = format_login(_USER, self._private_password) if self._private_password else ""
+        routes = [f"nats://{login}{peer}" for peer in peers]
         for node, host in enumerate(hosts):
             name = f"node-{node + 1}"
             options = {"name": name, "addr": host.address, "port": self.ports[node]}
             options |= {"store_dir": self.folder / name}
-            if self.server_settings:
-                options["config"] = self._write_settings()
-            if len(hosts) > 1:
+            if self._private_password:  # `ps` would show it in an option
+                listen = f"{host.address}:{cluster_ports[node]}"
+                blocks = _list_private_blocks(self._private_password, listen, peers[node], routes)
+                options["config"] = self._write_settings(f"{name}.conf", blocks)
+            elif self.server_settings:
+                options["config"] = self._write_settings("settings", [])
+            if len(hosts) > 1 and not self._private_password:
                 options |= {
                     "cluster_name": "nodes",
                     "cluster": f"nats://{host.address}:{cluster_ports[node]}",
                 }
-                options |= {"cluster_advertise": peers[node], "routes": routes}
+                options |= {"cluster_advertise": peers[node], "routes": ",".join(routes)}
             command = [str(nats), "--jetstream", *(f"--{key}={value}" for key, value in options.items())]
             self.servers.append(Server(command, self.folder / f"{name}.log", host=host))
         self.restart(range(len(hosts)))
@@ -97,9 +106,9 @@ class Nats(System):
         self.servers[0].wait_until(lambda: self.leader() is not None, "the stream to have a leader")
         self.server_settings.confirm(*self.server_settings)  # NATS refuses unknown fields and invalid values
 
-    def _write_settings(self) -> Path:
+    def _write_settings(self, file_name: str, blocks: list[str]) -> Path:
         """Write the user's settings to a configuration file. `jetstream.NAME` is a field of that block."""
-        server, jetstream = list[str](), list[str]()
+        server, jetstream = list(blocks), list[str]()
         for name, value in self.server_settings.items():
             field = name.removeprefix("jetstream.")
             if field != name and field in self.server_settings:
@@ -108,7 +117,9 @@ class Nats(System):
             # `sync_interval` belongs to that block too, but may be given without the prefix.
             block = jetstream if field != name or name == "sync_interval" else server
             block.append(f'"{field}": {text}')
-        file = self.folder / "settings"
+        file = self.folder / file_name
+        if blocks:
+            file.touch(0o600)
         file.write_text("\n".join([*server, "jetstream {", *jetstream, "}", ""]), "utf-8")
         return file
 
@@ -128,7 +139,8 @@ class Nats(System):
 
     def session(self, client: int = 0) -> NatsSession:
         node = client % len(self.ports)
-        return NatsSession(self.network.hosts[node], self.ports[node], self.level == "direct")
+        host, port = self.network.hosts[node], self.ports[node]
+        return NatsSession(host, port, self.level == "direct", self._private_password)
 
     def version(self) -> str:
         with closing(self.session()) as session:
@@ -153,12 +165,24 @@ class Nats(System):
         return int(leaders.pop().removeprefix("node-")) - 1
 
 
+def _list_private_blocks(password: str, listen: str, advertise: str, routes: list[str]) -> list[str]:
+    """Return the configuration with which clients and the other nodes must log in."""
+    login = {"user": _USER, "password": password, "timeout": _LOGIN_SECONDS}
+    cluster = {"name": "nodes", "listen": listen, "advertise": advertise, "routes": routes}
+    blocks = {
+        "authorization": login,
+        **({"cluster": cluster | {"authorization": login}} if routes[1:] else {}),
+    }
+    return [f"{name}: {json.dumps(block)}" for name, block in blocks.items()]
+
+
 class NatsSession(SocketSession, Consumer):
     """A connection to one node. `run("value.3", 17)` publishes a message and returns the reply."""
 
     errors = (OSError, ValueError)
 
-    def __init__(self, host: Host, port: int, is_direct: bool) -> None:
+    def __init__(self, host: Host, port: int, is_direct: bool, password: str = "") -> None:
+        self._login = {"user": _USER, "pass": password} if password else {}
         self._host, self._port, self._is_direct = host, port, is_direct
         self._request_count = 0
 
@@ -168,7 +192,7 @@ class NatsSession(SocketSession, Consumer):
         self._reader = self._socket.makefile("rb")
         self._inbox = f"_INBOX.{token_hex(8)}"
         info: dict[str, Any] = json.loads(self._strip_crlf(self._reader.readline()).removeprefix(b"INFO "))
-        options = json.dumps({"verbose": False, "headers": True, "no_responders": True})
+        options = json.dumps({"verbose": False, "headers": True, "no_responders": True, **self._login})
         self._socket.sendall(f"CONNECT {options}\r\n".encode())
         return info
 

@@ -12,6 +12,7 @@ The client is py-amqp, since pika's blocking calls have no deadline.
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 from contextlib import closing, suppress
@@ -87,7 +88,9 @@ class RabbitMQ(System):
         """
         self.ports = [find_free_port() for _ in hosts]
         self._nodes = [f"rabbit@{host.address}" for host in hosts]
-        self._cluster_flags = f"-setcookie {token_hex(8)} -erl_epmd_port {find_free_port()}"
+        # With the cookie, any user could run code in the server. So a private one is in a file, not in `ps`.
+        cookie = "" if self._private_password else f"-setcookie {token_hex(8)} "
+        self._cluster_flags = f"{cookie}-erl_epmd_port {find_free_port()}"
         self.servers = [self._create_server(node) for node in range(len(hosts))]
         self.restart(range(len(hosts)))
         # RabbitMQ does not start with an unknown name or an invalid value, so all settings are in effect.
@@ -96,12 +99,16 @@ class RabbitMQ(System):
     def _create_server(self, node: int) -> Server:
         host, name = self.network.hosts[node], f"node-{node + 1}"
         folder = self.folder / name
-        folder.mkdir()
+        folder.mkdir(0o700 if self._private_password else 0o777)
         members = [
             f"cluster_formation.classic_config.nodes.{number} = {member}"
             for number, member in enumerate(self._nodes, 1)
         ]
-        chosen = (f"{name} = {value}" for name, value in self.server_settings.items())
+        chosen = [f"{name} = {value}" for name, value in self.server_settings.items()]
+        if self._private_password:
+            chosen.append(f"default_pass = {self._private_password}")
+            (cookie := folder / ".erlang.cookie").write_text(self._private_password, "utf-8")
+            cookie.chmod(0o400)
         lines = (f"listeners.tcp.1 = {host.address}:{self.ports[node]}", *_SETTINGS, *members, *chosen, "")
         (folder / "rabbitmq.conf").write_text("\n".join(lines), "utf-8")
         (folder / "plugins").write_text("[].", "utf-8")
@@ -159,9 +166,12 @@ class RabbitMQ(System):
         command += ["-noinput", "-hidden", "-dist_listen", "false", "-name", f"dscheck@{host.address}"]
         command += [*_ERLANG_FLAGS.split(), *self._cluster_flags.split()]
         command += ["-eval", f"Node = '{self._nodes[0]}', {code}, io:write(Result), halt()."]
+        variables = os.environ | {"HOME": str(self.folder / "node-1")} if self._private_password else None
         with suppress(subprocess.TimeoutExpired):
             process = host.run(
-                lambda: subprocess.run(command, capture_output=True, timeout=_ADMIN_TIMEOUT_SECONDS)
+                lambda: subprocess.run(
+                    command, capture_output=True, timeout=_ADMIN_TIMEOUT_SECONDS, env=variables
+                )
             )
             return process.stdout.decode()
         return ""
@@ -189,7 +199,10 @@ class RabbitSession(Consumer):
         host = self._system.network.hosts[self._node]
         address = f"{host.address}:{host.reached_at(self._system.ports[self._node])}"
         self._connection = self._system.module.Connection(
-            address, connect_timeout=REQUEST_TIMEOUT_SECONDS, confirm_publish=True
+            address,
+            password=self._system._private_password or "guest",
+            connect_timeout=REQUEST_TIMEOUT_SECONDS,
+            confirm_publish=True,
         )
         try:
             host.run(self._connection.connect)

@@ -21,7 +21,7 @@ from collections.abc import Mapping
 from contextlib import closing, nullcontext, suppress
 from hashlib import pbkdf2_hmac, sha256
 from pathlib import Path
-from typing import Any, ClassVar, Final, NamedTuple
+from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host
@@ -151,11 +151,8 @@ class Postgres(DatabaseServer):
             **self.server_settings,  # the last of two spellings wins
         }
         options = [part for name, value in settings.items() for part in ("-c", f"{name}={value}")]
-        # A replica connects to its primary with libpq too. A simulated server inherits no variables.
-        defaults = [] if get_runtime().is_simulated else _list_defaults(self.module)
-        variables = {default.variable: default.value for default in defaults}
-        if self._private_password:  # `ps` would show it in `primary_conninfo`
-            variables["PGPASSWORD"] = self._private_password
+        # A replica needs the password, which `ps` would show in `primary_conninfo`.
+        variables = {"PGPASSWORD": self._private_password} if self._private_password else {}
         command: list[str | Path] = [self.find_server(), "-D", data, *options]
         return Server(command, data.with_suffix(".log"), "postgres", host, variables)
 
@@ -232,7 +229,7 @@ class Postgres(DatabaseServer):
             raise
 
     def _list_default_options(self) -> dict[str, str]:
-        return {default.option: default.value for default in _list_defaults(self.module)}
+        return _list_defaults(self.module)
 
     def _connect_in_simulation(self, node: int, port: int) -> Any:
         from dscheck.recording.systems.databases import simulated_psycopg  # it needs the driver
@@ -321,15 +318,9 @@ def _build_verifier(password: str) -> str:
     return "SCRAM-SHA-256$1:{}${}:{}".format(*(b64encode(part).decode() for part in parts))
 
 
-class _Default(NamedTuple):
-    option: str
-    variable: str
-    value: str
-
-
-def _list_defaults(psycopg: Any) -> list[_Default]:
+def _list_defaults(psycopg: Any) -> dict[str, str]:
     """Return libpq's defaults for the options that variables such as PGSSLMODE have changed."""
-    defaults = []
+    defaults = {}
     for option in psycopg.pq.Conninfo.get_defaults():
         name = option.keyword.decode()
         if not option.envvar or name in _GIVEN_OPTIONS or name == "service":
@@ -338,7 +329,7 @@ def _list_defaults(psycopg: Any) -> list[_Default]:
         # A service may set any option. PGREQUIRESSL is the former way to set `sslmode`.
         if any(source in os.environ for source in (variable, "PGSERVICE", "PGREQUIRESSL")):
             value = option.compiled.decode() if option.compiled else _NEUTRAL_OPTIONS.get(name, "")
-            defaults.append(_Default(name, variable, value))
+            defaults[name] = value
     return defaults
 
 

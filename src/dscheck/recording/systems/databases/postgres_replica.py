@@ -6,13 +6,11 @@ committed write, unless the level makes COMMIT wait until every replica has appl
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from functools import partial
 from typing import Any, ClassVar, Final
 
-from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import find_free_port, run_setup_command
 from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.postgres import Postgres
@@ -39,8 +37,6 @@ class Replicated(Postgres):
 
     def start(self) -> None:
         """Start the primary, and replicas from copies of its fresh data folder."""
-        if "PGSERVICE" in os.environ and not get_runtime().is_simulated:
-            raise DscheckError("the replicas would use your service to reach their primary: unset PGSERVICE")
         hosts, primary_data = self.network.hosts, self.init_data_folder("primary")
         self.ports = [find_free_port() for _ in hosts]
         rule = f"host all,replication all samenet {self._login_method}\n"
