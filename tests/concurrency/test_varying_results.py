@@ -131,7 +131,7 @@ def test_process_wide_counter_is_named():
 @pytest.mark.parametrize("is_locked", [True, pytest.param(False, marks=pytest.mark.slow)])
 def test_nothing_compared_is_no_pass(is_locked):
     make = create_counter(lambda _: {"value": next(NUMBERS) % 3}, is_locked=is_locked)
-    with pytest.raises(DscheckError, match="no result could be compared"):
+    with pytest.raises(DscheckError, match="nothing was tested: no result could be compared"):
         assert_passes(make, 1, schedules=2, **PAIR)
 
 

@@ -244,6 +244,16 @@ def test_harmless_extra_calls_are_only_listed(db):
 
 
 @slow
+def test_a_patched_method_of_a_logger_is_harmless(db):
+    def body():
+        logger = logging.getLogger("shop")
+        with patch.object(logger, "info"):
+            race(db, lambda: logger.info("again"))
+
+    assert "do no harm: info" in passes(body, db)
+
+
+@slow
 def test_a_read_needs_a_result_that_the_test_supplies_and_the_handler_uses(db):
     def body():
         bank, cache = Mock(), {}
@@ -321,7 +331,7 @@ def test_mock_of_a_fixture_forgets_earlier_runs(db, create):
 
 def test_harmless_names():
     harmless = "time.sleep mock_sleep statsd.send _log.debug logging.getLogger().info session.__enter__"
-    others = "log_payment log.append pager.critical cache.set usage_metrics.bill get_charge retry mock"
+    others = "log_payment log.append printer.print pager.critical cache.set usage_metrics.bill get_charge"
     assert list(filter(is_harmless, f"{harmless} {others}".split())) == harmless.split()
 
 

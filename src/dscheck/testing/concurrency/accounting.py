@@ -77,7 +77,7 @@ class FinishedTest:
         gaps = [("missed", text) for text in self.checker.lines.describe_gaps(type(self.instance))]
         rows = [*accepted, *account.rows(), *self._list_covered(), *gaps]
         exception = f", other than {plural(len(accepted), 'accepted outcome')}" if accepted else ""
-        headline = f"{self.name}: no violation found{exception}"
+        headline = account.qualify(f"{self.name}: no violation found{exception}")
         return "\n".join([headline, *_format_rows([*rows, *account.doubt_rows()])])
 
     def describe_search(self, stop_reason: str) -> list[str]:
@@ -159,7 +159,9 @@ class FinishedTest:
         hot_spots = self.subject.work.describe_hot_spots()
         when = "after a few schedules" if is_short else "before one pair of methods was covered"
         if not has_pairs or (was_cut and is_short):
-            yield Doubt(f"the time ran out {when} ({hot_spots})", "raise seconds=", name="short-search")
+            yield Doubt.of_vacuity(
+                f"the time ran out {when} ({hot_spots})", "raise seconds=", name="short-search"
+            )
         elif uncovered := sum(coverage.uncovered for coverage in self.coverage):
             yield Doubt(
                 f"the time ran out before {plural(uncovered, 'pair')} of methods had raced ({hot_spots})",

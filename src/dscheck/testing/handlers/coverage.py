@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 from textwrap import shorten
+from traceback import extract_tb
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.simplifications import list_relevant
-from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.objects.object_graph import is_trusted
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store
@@ -183,7 +183,7 @@ class Coverage:
             *account.doubt_rows(),
         ]
         headline = f"{plural(self.schedules, 'schedule')} passed, {self._describe_completeness()}"
-        return "\n".join([headline, *(f"  {title:<9} {text}" for title, text in rows)])
+        return "\n".join([account.qualify(headline), *(f"  {title:<9} {text}" for title, text in rows)])
 
     def _build_choices(self) -> Account:
         """Return an account with only the user's choices about doubts."""
@@ -223,7 +223,7 @@ class Coverage:
         """Yield the reasons why no schedule could have failed."""
         scenario = self._scenario
         if not self._requests:
-            yield Doubt(
+            yield Doubt.of_vacuity(
                 "the test never called concurrently()",
                 "pass its handlers to that function",
                 name="no-handlers",
@@ -235,20 +235,22 @@ class Coverage:
         if unused := [store.name for store in scenario.stores if store not in self._used]:
             if unused[0] == "sqlite" and self._programs:
                 remedy = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
-            yield Doubt(
+            yield Doubt.of_vacuity(
                 f'no request of a handler reached database("{unused[0]}")',
                 remedy,
                 name=name_doubt("unused-database", unused[0]),
             )
         elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
-            yield Doubt(
+            yield Doubt.of_vacuity(
                 f"no request of {idle[0]} reached a database", remedy, name=name_doubt("no-request", idle[0])
             )
         elif not self._has_overlap and not (self._faults and len(self._requests) == 1):
-            yield Doubt("the handlers never overlapped", self._advise_on_overlap(), name="no-overlap")
+            yield Doubt.of_vacuity(
+                "the handlers never overlapped", self._advise_on_overlap(), name="no-overlap"
+            )
         elif scenario.options.has_faults and not self._faults:
             remedy = "only async handlers can be cancelled" if scenario.options.cancel else "raise schedules="
-            yield Doubt("no schedule had a fault", remedy, name="no-fault")
+            yield Doubt.of_vacuity("no schedule had a fault", remedy, name="no-fault")
         for label, error in self._errors.items():
             # Beside a handler that succeeds, one may be meant to be refused.
             if label not in self._returned and not (self._returned and _is_deliberate(error)):
@@ -316,8 +318,10 @@ class Coverage:
 
 
 def _is_deliberate(error: BaseException) -> bool:
-    frame = last_user_frame(error)
-    return bool(frame and frame.line and frame.line.startswith("raise "))
+    """Return whether an exception comes from a `raise` statement, and not from an SQL server."""
+    frames = extract_tb(error.__traceback__)
+    is_sql_error = any(cls.__name__ in ("DatabaseError", "PostgresError") for cls in type(error).__mro__)
+    return bool(frames) and (frames[-1].line or "").startswith("raise") and not is_sql_error
 
 
 def _shows_anything(outcome: Outcome) -> bool:

@@ -159,9 +159,9 @@ class CallStatistics:
                 if are_tasks
                 else "threads switch only in Python code; trace= adds modules of the standard library"
             )
-            doubt = Doubt("no two calls overlapped", remedy, name="no-overlap")
+            doubt = Doubt.of_vacuity("no two calls overlapped", remedy, name="no-overlap")
         if not doubt and not (self._has_values or self._results_vary or checks_itself):
-            doubt = Doubt(
+            doubt = Doubt.of_vacuity(
                 "every call returned None",
                 "add a method that returns the state, or name it in methods=",
                 name="no-results",
@@ -169,7 +169,7 @@ class CallStatistics:
         needed = Evidence.IDENTITY if checks_itself else Evidence.VALUE
         sometimes_raises = any(0 < count < self._calls[name] for name, count in self._raised.items())
         if not doubt and self._has_values and self.evidence < needed and not sometimes_raises:
-            doubt = Doubt(
+            doubt = Doubt.of_vacuity(
                 "no result could be compared, since each differs between equal runs or cannot be read",
                 "create all state inside the test (a fixture is shared by all runs), seed its generators, "
                 "or add a method that returns the state",
@@ -197,13 +197,13 @@ class CallStatistics:
         if calls and raised == calls:
             name, error = next(iter(self._last_errors.items()))
             reason = f"every call raised an exception (for example, {name} raised {error!r})"
-            return Doubt(
+            return Doubt.of_vacuity(
                 reason,
                 f"return an object that works in any thread or task, {remedy}",
                 name="all-calls-raised",
             )
         if calls and raised + self._blocked.total() == calls:
-            return Doubt(
+            return Doubt.of_vacuity(
                 "no call returned", "use test doubles for what the calls wait for", name="no-call-returned"
             )
         # If a method always raises and no other result varies, the state probably never changed. Setters,
@@ -219,7 +219,7 @@ class CallStatistics:
             reason = (
                 f"every call of {name} raised {error!r}, and the results of the other calls never changed"
             )
-            return Doubt(
+            return Doubt.of_vacuity(
                 reason, f"{remedy}, or leave it out with exclude=", name=name_doubt("always-raised", name)
             )
         return None

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
-from logging import Logger
 from typing import Final, NamedTuple
 
 from dscheck.common.lexicon import mocks
@@ -55,14 +55,15 @@ def is_harmless(name: str, *, owner_class: type | None = None, supplies_data: bo
     if function in _READING_OPERATORS:
         return True
     *owners, function = [part.lower().lstrip("_").removeprefix("mock_") for part in (*owners, function)]
-    if function in ("sleep", "print", "log") or mocks.TELEMETRY_NAMES.intersection(owners):
+    is_output = function in ("print", "log") and not owners
+    if function == "sleep" or is_output or mocks.TELEMETRY_NAMES.intersection(owners):
         return True
     if owner_class:
-        is_logger = issubclass(owner_class, Logger)
+        is_logger = issubclass(owner_class, logging.Logger)
     else:
         is_logger = any(mocks.LOGGER_NAMES.intersection(split_name(owner)[-1:]) for owner in owners)
     original = name.rpartition(".")[2]
-    if is_logger and hasattr(Logger, original):
+    if is_logger and (hasattr(logging.Logger, original) or original == "getLogger"):
         return True
     first, *rest = split_name(original) or [""]
     return supplies_data and first in mocks.READING_WORDS and not {"or", "and"}.intersection(rest)

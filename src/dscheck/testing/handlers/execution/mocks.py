@@ -87,10 +87,11 @@ class Mocks:
         root, own_name = _list_lineage(mock)[-1], mock._extract_mock_name()
         key: tuple[object, str] = self._origins.get(type(root), type(root)), own_name
         if key not in self._known:
-            name = own_name if root._mock_name else _spell_name(caller, own_name)
+            spelled = _spell_name(caller, own_name)  # `patch("app.logger.info")` names its mock only "info"
             supplies_data = _has_given_result(mock) and _uses_result(caller)
             owner_class = getattr(mock._mock_new_parent, "_spec_class", None)
-            self._known[key] = name, is_harmless(name, owner_class=owner_class, supplies_data=supplies_data)
+            is_excused = is_harmless(spelled, owner_class=owner_class, supplies_data=supplies_data)
+            self._known[key] = own_name if root._mock_name else spelled, is_excused
         name, is_excused = self._known[key]
         if is_excused:
             return Call(name, freeze_arguments((), {}), is_harmless=True)
