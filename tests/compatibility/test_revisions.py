@@ -21,7 +21,6 @@ from dscheck.models._revisions import CHANGES
 from dscheck.models.consensus.raft import Raft
 from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver, RemembersInMemory
 from support.command import dscheck
-from support.source_tree import ROOT
 
 FIRST = Path(__file__).with_name("releases") / "998f328"
 SECOND = FIRST.with_name("f25ede26")
@@ -156,10 +155,3 @@ def test_an_old_counterexample_is_followed_in_its_revision(old_counterexample):
     done = dscheck("follow", *mutant, old_counterexample, "--property", "nothing_lost")
     assert (done.exit_code, NOTE in done.output) == (0, True), done.output
     assert "violates no_duplicates" in dscheck("follow", *mutant, old_counterexample).output
-
-
-def test_the_documentation_lists_the_required_properties():
-    rows = (ROOT / "docs" / "reference" / "catalogue-revisions.md").read_text("utf-8").splitlines()
-    for name, changes in CHANGES.items():
-        if required := ", ".join(f"`{one}`" for change in changes for one in change.required.split()):
-            assert any(f"`{name}`" in row and row.endswith(f"| {required} |") for row in rows), name

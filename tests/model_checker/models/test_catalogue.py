@@ -14,6 +14,7 @@ from dscheck.checker.notation.properties import SAFETY
 from dscheck.cli.loading import load
 from dscheck.cli.size_advice import advise_larger_sizes
 from model_checker.trace_validation.counterexamples import assert_counterexample_is_refused
+from support.doubts import decide_without_coverage
 
 CATALOGUE = [load(name) for name in models.names()]
 MUTANTS = [mutant for model in CATALOGUE for mutant in model.mutants]
@@ -40,7 +41,11 @@ def iter_pinned() -> Iterator[Any]:
 @pytest.mark.parametrize(("model", "count"), list(iter_pinned()), ids=format_test_id)
 def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) -> None:
     result = explore(model(**count.params), depth=count.depth)
-    assert (result.verdict, result.stop) == (Verdict.HOLDS, "depth" if count.depth else "exhausted")
+    # A small size may leave an action or a property without use.
+    assert (
+        result.verdict if not (count.params or count.depth) else decide_without_coverage(result)
+    ) is Verdict.HOLDS
+    assert result.stop == ("depth" if count.depth else "exhausted")
     assert result.states == count.states
     assert count.transitions in (None, result.transitions)
     assert result.never_enabled == () or count != model.pinned[-1], "the largest size enables every action"

@@ -135,7 +135,7 @@ def test_other_statements_may_end_a_path(write, body):
 
 def test_a_node_may_assert(write):
     method = "    @always\n    def fits(self):\n        assert self.sold <= 2\n"
-    model = model_class(write("return True", of_node=method))
+    model = model_class(write("return s.sold >= 0", of_node=method))
     assert explore(model()).verdict is Verdict.HOLDS
     assert explore(model(limit=3)).finding.name == "fits"
 

@@ -148,22 +148,22 @@ AMBIGUOUS = {
 
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize("case", AMBIGUOUS)
-def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
+def test_an_ambiguous_case_is_a_doubt(case: str, tmp_path: Path) -> None:
     text, message = AMBIGUOUS[case]
     result = explore(load(tmp_path, GATE + text))
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert [message in warning for warning in list_doubts(result)] == [True]
 
 
 @pytest.mark.slow
-def test_a_function_that_another_file_offers_is_a_warning(tmp_path: Path) -> None:
+def test_a_function_that_another_file_offers_is_a_doubt(tmp_path: Path) -> None:
     class Mine(load(tmp_path, GATE + FEW)): ...  # type: ignore[misc]
 
     assert ["outside of Gate" in warning for warning in list_doubts(explore(Mine))] == [True]
 
 
 @pytest.mark.slow
-def test_a_notebook_gets_a_warning_until_the_function_is_assigned(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_notebook_gets_a_doubt_until_the_function_is_assigned(monkeypatch: pytest.MonkeyPatch) -> None:
     notebook = ModuleType("notebook")
     monkeypatch.setitem(sys.modules, "notebook", notebook)
 

@@ -13,17 +13,20 @@ from dscheck import (
     Verdict,
     action,
     always,
+    at,
     bound,
     budget,
     choose,
+    ends,
     explore,
     process,
     remote,
     require,
     var,
 )
-from dscheck.checker.search.lint import idleness, process_graph
-from support.doubts import list_doubts
+from dscheck.checker.search.lint import idleness
+from dscheck.checker.traces import process_graph
+from support.doubts import list_doubts, name_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -227,16 +230,18 @@ STUCK = [
     HasCodeAfterItsLoop,
     MissesTheSentinel,
     WaitsWithinItsRound,
-    LeaksItsLock,
-    LeaksAnEvent,
     LosesItsReply,
 ]
 
 
 @pytest.mark.parametrize("model", STUCK)
 def test_a_process_that_waits_for_something_else_is_stuck(model):
-    [warning] = list_doubts(explore(model()))
-    assert warning.startswith("a run ends with a stuck process: work(")
+    assert explore(model()).finding.name.startswith("progress of work(")
+
+
+@pytest.mark.parametrize("model", [LeaksItsLock, LeaksAnEvent])
+def test_a_wait_for_what_the_process_also_releases_is_a_doubt(model):
+    assert name_doubts(explore(model())) == ("stuck:work",)
 
 
 class PollsForLeakedLock(Base):
@@ -279,10 +284,22 @@ class PollsWithinItsRound(Base):
 
 @pytest.mark.parametrize("model", [PollsForLeakedLock, PollsWithCalls, PollsAtItsEnd, PollsWithinItsRound])
 def test_a_poll_that_can_never_succeed_is_stuck(model):
-    result = explore(model(), strict=True)
-    [warning] = list_doubts(result)
-    assert result.verdict is Verdict.UNDECIDED
-    assert "polls forever" in warning
+    assert "polls forever" in explore(model()).finding.reasons[0].condition
+
+
+def test_a_poll_may_last_only_where_the_ends_method_allows():
+    class Allowed(PollsForLeakedLock):
+        @ends
+        def is_locked(self):
+            return self.locked or self.running
+
+    class Forbidden(PollsForLeakedLock):
+        @ends
+        def is_not_polling(self):
+            return not self.locked or all(at("done", self.work, p) for p in self.all(Peer))
+
+    assert explore(Allowed()).verdict is Verdict.HOLDS
+    assert explore(Forbidden()).finding.kind == "stuck"
 
 
 def test_a_poll_that_can_still_succeed_is_not_stuck():
@@ -318,7 +335,7 @@ def test_a_poll_is_not_stuck_beyond_a_limit_of_the_search():
 @pytest.mark.parametrize("options", [{"symmetry": "on"}, {"direct": "on"}, {"engine": "symbolic"}], ids=str)
 def test_every_kind_of_search_uses_the_graph(options):
     assert list_doubts(explore(WaitsInHelper(), **options)) == ()
-    assert "polls forever" in list_doubts(explore(PollsForLeakedLock(), **options))[0]
+    assert "polls forever" in str(explore(PollsForLeakedLock(), **options).finding)
 
 
 @pytest.mark.parametrize("is_bounded", [False, True])
@@ -350,7 +367,7 @@ def test_python_runs_for_distinct_values_and_not_for_each_state(monkeypatch, is_
 
 def test_without_the_graph_a_doubtful_wait_is_reported(monkeypatch):
     monkeypatch.setattr(process_graph, "MAX_STATES", 5)
-    assert "a run ends with a stuck process" in list_doubts(explore(WaitsInHelper()))[0]
+    assert name_doubts(explore(WaitsInHelper())) == ("stuck:work",)
 
 
 @pytest.mark.parametrize("level", ["info", "warning", "error"])
@@ -380,7 +397,7 @@ def test_the_level_of_a_log_line_does_not_decide_a_deadlock(level):
     assert explore(model(), deadlock=True).verdict is Verdict.HOLDS
 
 
-def test_a_budget_that_no_step_uses_gets_a_warning():
+def test_a_budget_that_no_step_uses_is_a_doubt():
     class Unused(WaitsInHelper):
         losses: int = budget("lose", 1)
         duplicates: int = budget("duplicate", 1)
@@ -389,4 +406,4 @@ def test_a_budget_that_no_step_uses_gets_a_warning():
 
     first, second = list_doubts(explore(Unused()))
     assert ("budget `losses`" in first, "budget `duplicates`" in second) == (True, True)
-    assert list_doubts(explore(Unused(), depth=1)) == ()
+    assert "unused-budget:losses" in name_doubts(explore(Unused(), depth=1))

@@ -131,7 +131,7 @@ def test_each_combination_of_arguments_is_an_instance(direct):
         def differ(self):
             return at("done", self.run, None, self.w) and at("inside", self.run, 0, self.w)
 
-    result = search(Many, direct=direct, symmetry="off")
+    result = search(Many, direct=direct, symmetry="off", deadlock=False)
     assert (result.verdict, result.states) == (Verdict.HOLDS, 3**4 * 2)
 
 
@@ -670,7 +670,7 @@ def test_a_tested_position_that_is_never_reached_gets_a_warning(options):
         def has_started(self):
             return at("waiting", self.run, self.w) <= self.x
 
-    assert list_doubts(search(Blocked, **options))[1:] == (  # the first is of the stuck processes
+    assert list_doubts(search(Blocked, deadlock=False, **options)) == (
         "at('critical', ...) is false in every state: no instance of run gets there",
     )
 

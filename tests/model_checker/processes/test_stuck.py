@@ -24,13 +24,17 @@ from dscheck import (
     explore,
     param,
     process,
+    replay,
     require,
+    retrace,
     sometimes,
     var,
 )
+from dscheck.checker.search.lint import stuck
 from dscheck.checker.search.long_calls import LongCalls
+from dscheck.checker.traces import process_graph
 from dscheck.common.user_frames import library_folders
-from support.doubts import list_doubts
+from support.doubts import list_doubts, name_doubts
 
 
 class Base(Model):
@@ -56,20 +60,61 @@ class Transfers(Base):
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("options", [{}, {"direct": "on"}, {"engine": "symbolic"}, {"depth": 3}], ids=str)
 def test_processes_that_wait_for_each_other_are_named(options):
-    result = explore(Transfers(), strict=True, **options)
-    [warning] = list_doubts(result)
-    assert result.verdict is Verdict.UNDECIDED
-    assert "transfer('ab') stays at line" in warning
-    assert warning.count("requires `account not in self.held`") == 2
-    assert "deadlock=True shows the trace" in warning
+    result = explore(Transfers(), allow_vacuous=True, **options)
+    assert result.verdict is Verdict.VIOLATED
+    assert result.sentence() == "Transfers gets stuck after 2 steps: transfer('ab') can never go on"
+    assert "transfer('ba') stays at line" in str(result)
+    assert str(result).count("requires account not in self.held") == 2
 
 
 @pytest.mark.slow
 def test_walks_and_a_resumed_search_report_them_too(tmp_path):
-    assert "a walk ends while a process still waits" in str(explore(Transfers(), walks=20, workers=1))
-    first, resumed = (explore(Transfers(), checkpoint=tmp_path) for _ in range(2))
-    assert resumed.verdict is Verdict.HOLDS
-    assert list_doubts(resumed) == list_doubts(first) != ()
+    results = [explore(Transfers(), checkpoint=tmp_path) for _ in range(2)]
+    results += [explore(Transfers(), walks=20, workers=1, accept_walks=True), explore(Transfers(), depth=1)]
+    assert [(result.exit_code, result.finding.kind) for result in results] == [(1, "stuck")] * 4
+
+
+def test_the_check_can_be_turned_off():
+    result = explore(Transfers(), deadlock=False, strict=True)
+    assert (result.verdict, result.account.left_out[0].what) == (Verdict.HOLDS, "stuck processes")
+
+
+class Ticks(Transfers):
+    @action
+    def tick(self):
+        self.x = 1 - self.x
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Transfers, Ticks])
+def test_a_replay_shows_whether_the_process_is_still_stuck(model):
+    class Fixed(model):
+        @action
+        def expire(self):
+            self.held.clear()
+
+    result = explore(model())
+    assert replay(result.to_json(), model()).finding.name == "progress of transfer('ab')"
+    assert replay(result.to_json(), Fixed()).finding is None
+    assert retrace(model(), "transfer('ab')", "transfer('ba')", breaks=result.finding.name).finding
+
+
+@pytest.mark.slow
+def test_keep_going_checks_the_properties_too():
+    result = explore(Ticks(), keep_going=True)
+    assert result.sentence() == "Ticks gets stuck"
+    assert [entry.verdict for entry in result.verdicts] == [Verdict.HOLDS, Verdict.VIOLATED]
+
+
+@pytest.mark.slow
+def test_a_large_search_lists_what_it_has_not_examined(monkeypatch):
+    monkeypatch.setattr(stuck, "USUAL_STATES", 3)
+    assert explore(Transfers()).verdict is Verdict.VIOLATED
+    result = explore(Ticks())
+    assert (result.verdict, result.account.left_out[0].name) == (Verdict.HOLDS, "stuck-unchecked")
+    assert explore(Ticks(), strict=True).verdict is Verdict.VIOLATED
+    monkeypatch.setattr(process_graph, "MAX_STATES", 3)
+    assert name_doubts(explore(Ticks(), strict=True)) == ("stuck-unchecked",)
 
 
 @pytest.mark.slow
@@ -89,7 +134,7 @@ def test_a_bound_or_an_ends_method_may_end_a_run():
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("direct", ["off", "on"])
-def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct):
+def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct, monkeypatch):
     class Ticking(Base):
         @action
         def tick(self):
@@ -105,8 +150,10 @@ def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct)
             yield from self.wait(2)
 
     line = Ticking.wait.__code__.co_firstlineno
-    [warning] = list_doubts(explore(Ticking(), direct=direct))
-    assert f"line {line + 2} in wait, called from line {line + 7}, and requires `self.x == value`" in warning
+    wait = f"line {line + 2} in wait, called from line {line + 7}, and requires `self.x == value`"
+    assert wait in explore(Ticking(), direct=direct).finding.reasons[0].condition
+    monkeypatch.setattr(stuck, "USUAL_STATES", 1)
+    assert wait in explore(Ticking(), direct=direct).account.obstacle
 
 
 class Client(Node):
@@ -196,9 +243,50 @@ def test_the_clients_of_a_server_that_forgets_to_reply_are_stuck():
                 yield from super().call(c)
 
     for model in (Echo, Repeating):
-        warning = list_doubts(explore(model(replies=False), symmetry="on"))[-1]
-        assert "call(c1) stays waiting for Ping at line" in warning
-        assert "serve(s1)" not in warning
+        reasons = str(explore(model(replies=False), symmetry="on").finding.reasons)
+        assert "call(c1) stays waiting for Ping at line" in reasons
+        assert "serve(s1)" not in reasons
+
+
+class Pair(Base):
+    crashes: int = budget("crash", 1)
+    restarts: int = budget("restart", 1)
+
+    def setup(self):
+        [self.client] = self.make(Client, 1, "c")
+        [self.server] = self.make(Server, 1, "s")
+
+
+class WaitsForItsServer(Pair):
+    @process
+    def call(self, c: Client):
+        require(self.server.up)
+        self.x = 1
+
+
+class TakesOver(Pair):
+    @process
+    def take_over(self):
+        require(not self.server.up)
+        self.x = 1
+
+
+class DiesWithItsLock(Pair):
+    @process
+    def work(self, c: Client):
+        require(self.x == 0)
+        self.x = 1
+        yield
+        self.x = 0
+
+
+@pytest.mark.slow
+def test_a_wait_that_a_larger_budget_may_end_is_only_a_doubt():
+    assert explore(WaitsForItsServer()).verdict is Verdict.HOLDS
+    assert name_doubts(explore(WaitsForItsServer(restarts=0))) == ("stuck:call",)
+    assert name_doubts(explore(TakesOver())) == ("stuck:take_over",)
+    assert explore(TakesOver(), accept="stuck:take_over").verdict is Verdict.HOLDS
+    assert explore(DiesWithItsLock(), allow_vacuous=True).finding.kind == "stuck"
 
 
 class LateJobs(Jobs):
@@ -213,7 +301,7 @@ class LateJobs(Jobs):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [Jobs, LateJobs])
-def test_a_guard_on_an_empty_queue_gets_no_warning_but_is_a_deadlock(model):
+def test_a_guard_on_an_empty_queue_passes_but_is_a_deadlock(model):
     assert explore(model(), strict=True).verdict is Verdict.HOLDS
     assert explore(model(), deadlock=True).verdict is Verdict.VIOLATED
 
@@ -309,7 +397,7 @@ def test_a_call_that_does_not_return_is_reported_with_its_line(caplog, monkeypat
     with calls:
         step(1)
         step(9)
-        assert calls.warning == caplog.text == ""
+        assert calls.note == caplog.text == ""
         step(10, 16)
     line = step.__code__.co_firstlineno + 2
     assert f"a call of step has not returned, and is at test_stuck.py, line {line}" in caplog.text
@@ -460,4 +548,4 @@ def test_a_sample_of_the_stack_may_interrupt_an_import(module, tmp_path, monkeyp
         patch.delitem(sys.modules, module)
         library_folders.cache_clear()
         step()
-    assert not calls.warning
+    assert not calls.note

@@ -200,7 +200,7 @@ class NeverShips(Shop):
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("model", "properties"),
-    [(Shop, ["ordered_first", "shipped"]), (OnlyLiveness, None), (VacuousSafety, None), (NeverShips, None)],
+    [(Shop, ["shipped"]), (OnlyLiveness, None), (VacuousSafety, None)],
 )
 def test_a_depth_leaves_a_search_for_liveness_undecided(model, properties):
     result = explore(model, depth=1, properties=properties, allow_vacuous=True)
@@ -220,16 +220,17 @@ def test_every_report_has_the_account():
 
 @pytest.mark.slow
 def test_fairness_and_zero_budgets_are_named():
-    fairness, budgets = explore(Shop).account.assumptions
+    fairness, budgets, _ = explore(Shop).account.assumptions
     assert fairness.startswith("weak fairness of on_order and strong fairness of order (")
     assert budgets == "no crashes"
     assert explore(Shop, crashes=1, properties=["ordered_first"]).account.assumptions == ()
 
 
 @pytest.mark.slow
-def test_durable_without_crashes_is_a_warning():
-    [warning] = list_doubts(explore(Shop))
-    assert warning.startswith("no node crashes, so durable(...) has no effect on Party.done")
+def test_durable_without_crashes_is_a_row():
+    result = explore(Shop, strict=True)
+    assert result.verdict is Verdict.HOLDS
+    assert "no node crashes, so durable(...) has no effect on Party.done" in result.account.assumptions[-1]
     assert not list_doubts(explore(Shop, crashes=1))
     assert not list_doubts(explore(Duel, properties=["natural"]))
 

@@ -14,7 +14,7 @@ from dscheck.checker.search.forecast import forecast_states
 from dscheck.cli.output.progress import format_search_progress
 from model_checker.differential.agreement import check_trace, without_measurements
 from support.command import dscheck
-from support.doubts import list_doubts
+from support.doubts import list_doubts, name_doubts
 
 
 @pytest.fixture(autouse=True)
@@ -115,7 +115,7 @@ class TestDuringTheSearch:
 
     def test_a_violation_beyond_the_depth_does_not_end_it(self):
         result = explore(Tree, bug=8, depth=6)
-        assert (result.verdict, result.depth, len(result.beyond_depth.trace.steps)) == (Verdict.HOLDS, 6, 8)
+        assert (result.verdict, result.depth, len(result.trace.steps)) == (Verdict.VIOLATED, 6, 8)
 
     def test_each_deep_violation_is_found_with_keep_going(self):
         class Twice(Tree):
@@ -139,14 +139,14 @@ class Counter(Model):
         return self.number < 5
 
 
-def test_a_violation_beyond_the_depth_leaves_the_exit_code():
-    result = explore(Counter, depth=3)
-    assert (result.exit_code, result.to_json()["beyond_depth"]["verdict"]) == (0, "violated")
-    assert "beyond depth 3, Counter violates is_small, after 5 steps" in str(result)
-    assert explore(Counter, depth=3, auto_walks=False).beyond_depth is None
+def test_a_violation_beyond_the_depth_is_the_result():
+    result = explore(Counter, depth=3, allow_vacuous=True)
+    assert (result.exit_code, result.sentence()) == (1, "Counter violates is_small, after 5 steps")
+    assert "found this trace, which is longer than --depth" in str(result)
+    assert explore(Counter, depth=3, auto_walks=False).verdict is Verdict.HOLDS
 
 
-def test_a_goal_beyond_the_depth_is_reached_but_keeps_its_warning():
+def test_a_goal_beyond_the_depth_is_reached_but_remains_a_doubt():
     class Aims(Counter):
         def is_small(self):
             return self.number < 100
@@ -156,25 +156,22 @@ def test_a_goal_beyond_the_depth_is_reached_but_keeps_its_warning():
             return self.number == 5
 
     result = explore(Aims, depth=3)
-    assert (result.unreached, list_doubts(result)) == (
-        (),
-        ("the goal is_five was not reached up to depth 3",),
-    )
+    assert (result.unreached, name_doubts(result), result.exit_code) == ((), ("unreached:is_five",), 3)
 
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(5))
 def test_a_short_search_leaves_enough_walks_for_a_bug_one_step_deeper(seed):
     result = dscheck("explore", "raft", "--depth", 12, "--mutant", "ElectsStaleLeader", "--seed", seed)
-    assert "beyond that it violates leader_completeness" in result.output
+    assert "violates leader_completeness" in result.output
 
 
 @pytest.mark.slow
 def test_the_report_has_a_command_that_shows_that_violation(tmp_path):
-    passed = dscheck("explore", "CommitsOnMajority", "--depth", 4, "--junit", tmp_path / "report.xml")
-    assert passed.exit_code == 0
-    assert "beyond depth 4" in (tmp_path / "report.xml").read_text()
-    _, command = passed.output.split("to see that run: dscheck ")
+    failed = dscheck("explore", "CommitsOnMajority", "--depth", 4, "--junit", tmp_path / "report.xml")
+    assert failed.exit_code == 1
+    assert "<failure" in (tmp_path / "report.xml").read_text()
+    command = failed.output.split(": dscheck ")[-1]
     assert dscheck(*shlex.split(command)).exit_code == 1
 
 
@@ -200,7 +197,7 @@ def test_an_error_beyond_the_depth_does_not_refuse_the_model():
                 self.undeclared = 1
 
     result = explore(Misuses, depth=2)
-    assert (result.verdict, log) == (Verdict.HOLDS, [])
+    assert (result.verdict, name_doubts(result), log) == (Verdict.UNDECIDED, ("walks-stopped",), [])
     assert any("walks were stopped" in text and "undeclared" in text for text in list_doubts(result))
 
 
@@ -219,7 +216,7 @@ def test_a_violation_of_another_instance_is_not_reported():
     limits.append(5)
     result = explore(model, depth=3)
     assert "behaves differently" in result.auto_walks.error
-    assert (result.verdict, result.beyond_depth) == (Verdict.HOLDS, None)
+    assert (result.verdict, result.finding) == (Verdict.UNDECIDED, None)
 
 
 @pytest.mark.slow
@@ -253,7 +250,7 @@ def test_the_order_of_keys_counts_beyond_the_depth():
         def is_small(self):
             return list(self.seen) != ["b", "a"]
 
-    assert len(explore(Reorders, depth=3).beyond_depth.trace.steps) == 5
+    assert len(explore(Reorders, depth=3).trace.steps) == 5
 
 
 @pytest.mark.parametrize("flags", [10, 20, 40])

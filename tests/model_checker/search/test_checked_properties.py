@@ -55,7 +55,7 @@ def test_holds_lists_the_properties_on_the_terminal_and_the_page() -> None:
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_only_vacuous_properties_are_undecided(engine: str) -> None:
     result = explore(Vacuous, engine=engine)  # type: ignore[arg-type]
-    assert result.sentence() == "Vacuous is undecided: nothing was tested: every property is vacuous"
+    assert result.sentence().startswith("Vacuous is undecided: nothing was tested: answered is vacuous")
     assert result.exit_code == 3
     accepted = explore(Vacuous, allow_vacuous=True)
     assert (accepted.verdict, "but nothing was tested" in accepted.sentence()) == (Verdict.HOLDS, True)
@@ -67,15 +67,18 @@ def test_a_check_for_deadlocks_is_a_test() -> None:
         def advance(self) -> None:
             self.step = 1 - self.step
 
-    result = explore(Cycle, deadlock=True)
-    assert result.verdict is Verdict.HOLDS
+    result = explore(Cycle, deadlock=True, accept="vacuous:answered")
+    assert (result.verdict, "nothing was tested" in result.sentence()) == (Verdict.HOLDS, False)
     assert dict(result.summary_rows())["checked"] == "answered, no deadlock"
 
 
-def test_a_model_without_properties_passes_but_does_not_hold() -> None:
+def test_a_model_without_properties_is_undecided() -> None:
     result = explore(Request)
-    assert result.exit_code == 0
-    assert result.sentence() == "Request: no property was checked in all its 3 states"
+    assert result.exit_code == 3
+    assert (
+        explore(Request, accept="no-property").sentence()
+        == "Request: no property was checked in all its 3 states"
+    )
     assert dict(result.summary_rows())["terminal"].startswith("1 state with no enabled step")
 
 

@@ -263,7 +263,7 @@ def test_a_misuse_behind_a_violation_loses_nothing():
 def test_a_depth_limits_what_holds():
     selected = ["fits_buffer", "fits_disk", "fills", "is_five"]
     assert describe(explore(Everything(), keep_going=True, depth=3, properties=selected)) == {
-        "fits_disk": "holds: up to depth 3, but fails after 4 steps",
+        "fits_disk": "violated: after 4 steps",
         "fits_buffer": "violated: after 2 steps",
         "fills": "undecided: a counterexample may be longer than depth 3",
         "is_five": "undecided: not reached up to depth 3",
@@ -391,7 +391,7 @@ def test_symmetry_reduction():
 
 
 @pytest.mark.slow
-def test_an_advisory_property_is_no_violation_in_a_later_search():
+def test_an_inherited_property_is_a_violation_in_a_later_search():
     class KeepsAll(IdempotentReceiver):
         def mark_processed(self, r, number):
             r.remembered.add(number)
@@ -401,10 +401,8 @@ def test_an_advisory_property_is_no_violation_in_a_later_search():
         def never(self):
             return False
 
-    [advisory] = explore(KeepsAll(losses=0, duplicates=0)).failed_advisory
     result = explore(FailsAtOnce(losses=0, duplicates=0), keep_going=True)
-    assert list_with(result, Verdict.VIOLATED) == ["never"]
-    assert describe(result)[advisory] == "undecided: advisory, and false for this subclass"
+    assert sorted(list_with(result, Verdict.VIOLATED)) == ["never", "within_window"]
 
 
 def test_a_parameter_of_the_same_name_goes_to_the_model():

@@ -25,7 +25,6 @@ from dscheck import (
     var,
 )
 from support.command import dscheck
-from support.doubts import list_doubts
 
 ENGINES: tuple[Any, ...] = ("explicit", "symbolic")
 
@@ -158,7 +157,7 @@ def test_a_leads_to_whose_condition_never_holds_is_vacuous() -> None:
 
     result = explore(Idle())
     assert result.verdict is Verdict.UNDECIDED
-    assert "repaired is vacuous: its trigger (the first condition) never holds" in list_doubts(result)
+    assert "repaired is vacuous: its trigger (the first condition) never holds" in result.sentence()
 
 
 @pytest.mark.slow

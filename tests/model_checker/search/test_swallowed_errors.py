@@ -49,7 +49,7 @@ def test_a_swallowed_model_error_is_raised() -> None:
 
 
 def test_a_swallowed_guard_still_disables_the_step() -> None:
-    assert explore(Refuses()).verdict is Verdict.HOLDS
+    assert explore(Refuses()).never_enabled == ("act",)
 
 
 def test_the_model_may_catch_its_own_exceptions() -> None:

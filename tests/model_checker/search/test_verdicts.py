@@ -31,11 +31,11 @@ def test_holds_after_all_states() -> None:
 
 
 def test_holds_up_to_the_requested_depth() -> None:
-    result = explore(Ladder(top=9), depth=4)
+    result = explore(Ladder(top=9), depth=4, accept="unreached:arrives")
     assert (result.verdict, result.stop, result.depth) == (Verdict.HOLDS, "depth", 4)
     assert result.sentence() == "Ladder holds up to depth 4 (2 states at that depth were not expanded)"
     assert result.frontier == result.levels[-1] == 2
-    assert list_doubts(result) == ("the goal arrives was not reached up to depth 4",)
+    assert list_doubts(result) == ("the goal arrives was not reached up to depth 4; raise the depth",)
 
 
 def test_a_depth_that_suffices_for_all_states_is_no_limit() -> None:
@@ -65,7 +65,7 @@ def test_parameters_with_an_empty_range_are_vacuous() -> None:
     assert result.sentence() == "Lonely never reaches somebody in any of 5 states"
     result = explore(Lonely(), properties=["nobody"])
     assert result.verdict is Verdict.UNDECIDED
-    assert list_doubts(result) == ("nobody is vacuous: its parameters have an empty range",)
+    assert result.sentence().endswith("nobody is vacuous: its parameters have an empty range")
 
 
 @pytest.mark.slow

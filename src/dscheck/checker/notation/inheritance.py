@@ -1,8 +1,8 @@
 """The properties that a user's subclass inherits from a later revision of a catalogue model.
 
 Suppose that `class Mine(Raft)` was written for revision 1 of Raft, and that revision 2 adds the property
-`follower_commits`. `Mine` inherits it, and may violate it without being wrong. `list_advisory_properties`
-returns the new properties that it need not satisfy, and `explain_violation` gives a note for the others.
+`follower_commits`. `Mine` inherits it, and may violate it without being wrong. `explain_violation` gives
+a note that says how to remove it.
 """
 
 from __future__ import annotations
@@ -10,9 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dscheck._compat.catalogue import get_restored, is_in_catalogue
-from dscheck.checker.notation.marks import declared_in, mark_of
-from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.properties import LIVENESS, SAFETY
+from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.revisions import (
     list_applied_changes,
     may_fall_back,
@@ -36,40 +34,6 @@ def list_new_properties(model: type) -> list[str]:
         for declared in declared_in(model)
         if declared.name in added and is_in_catalogue(declared.owner)
     ]
-
-
-def list_advisory_properties(model: type) -> list[str]:
-    """Return the new properties that a user's subclass inherits, and need not satisfy.
-
-    These are the ones that their revision lists as advisory, or all if the subclass promises less than the
-    catalogue's model did.
-    """
-    if is_in_catalogue(model) or not (inherited := list_new_properties(model)):
-        return []
-    changes = [applied.change for applied in list_applied_changes(model)]
-    advisory = _as_named_in(model, (name for change in changes for name in change.advisory.split()))
-    is_weaker = _promises_less(model)
-    breaks = getattr(model, "breaks", None)  # a mutant must still violate this one
-    return [name for name in inherited if name != breaks and (is_weaker or name in advisory)]
-
-
-def _promises_less(model: type) -> bool:
-    """Return whether a subclass gives up something that the first revision of the model guaranteed.
-
-    It does so if it is a mutant that violates an original property or deadlocks. It also does so if it
-    removes an original safety or liveness property, or an @ends, by setting its name to None. A new property
-    may depend on what was given up. Removing a @sometimes, which only requires that some state is reachable,
-    does not count.
-    """
-    added = _list_added_properties(model)
-    original_kinds = {
-        name: mark.kind
-        for owner, name, value in list_members(model)
-        if is_in_catalogue(owner) and (mark := mark_of(value)) and name not in added
-    }
-    removed = original_kinds.keys() - {declared.name for declared in declared_in(model)}
-    has_removed = any(original_kinds[name] in (*SAFETY, *LIVENESS, "ends") for name in removed)
-    return has_removed or vars(model).get("breaks") in (*original_kinds, "deadlock")
 
 
 def explain_violation(model: type, name: str) -> str:

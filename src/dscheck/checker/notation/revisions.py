@@ -37,10 +37,8 @@ _FALLBACK: Final = "__dscheck_fallback__"
 class Change(NamedTuple):
     """The difference between a revision of a model and the next. Names are separated by spaces."""
 
-    required: str = ""
-    """New properties that state the protocol's behaviour, so that a subclass must satisfy them too."""
-    advisory: str = ""
-    """New properties that describe the catalogue's implementation, which a correct subclass may replace."""
+    properties: str = ""
+    """New properties, which a subclass inherits."""
     helpers: str = ""
     """New methods that only the new properties call."""
     correction: str = ""
@@ -50,7 +48,7 @@ class Change(NamedTuple):
 
     @property
     def new_properties(self) -> list[str]:
-        return [*self.required.split(), *self.advisory.split()]
+        return self.properties.split()
 
 
 class _Fallback(NamedTuple):

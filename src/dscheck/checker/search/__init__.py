@@ -5,7 +5,6 @@ In the order of a call of `explore`:
     explore.py            the entry point
     request.py            the options, and their validation
     keep_going.py         searches again after each violation, on request
-    omissions.py          leaves out the properties that a user's subclass need not satisfy
     long_calls.py         notices a method that does not return
     interrupts.py         raises Ctrl-C again, on request
     race.py               with engine="auto", runs both engines at once
@@ -29,7 +28,7 @@ In the order of a call of `explore`:
     result_building.py    builds the result, and decides the verdict
     counterexample.py     chooses a readable counterexample
     invocation.py         the command that finds it again
-    lint/                 warns of probable mistakes in the model
+    lint/                 finds probable mistakes in the model, and stuck processes
     diagnostics/          coverage, costs, and the account of the verdict
     outcome.py            what results and proofs have in common
     search_outcome.py     the fields of a search's result
@@ -46,6 +45,4 @@ Terms, besides those of traces/:
     level      the states at one depth of a breadth-first search. States are numbered level by level.
     pruned     of a state: not expanded, because a @bound is false in it
     merged     of a state: not expanded, because an earlier state has the same @view
-    advisory   of a property: added to a catalogue model by a later revision, and not required of a
-               user's subclass (omissions.py)
 """

@@ -5,7 +5,8 @@ A *round* is one pass through a loop of a process, which is a cycle of its locat
 
 * it finishes in another run, or has code after that loop, so that it is meant to leave the loop;
 * it enters the loop by sending a message, so that it waits for a reply;
-* one of its own steps ends such a wait, so that it waits for a lock or a pool.
+* one of its own steps ends such a wait, so that it may wait for a lock or a pool. That is not certain, since
+  a worker may also put a job back into its queue.
 """
 
 from __future__ import annotations
@@ -85,6 +86,16 @@ class Idleness:
                 graph.remove_able(index, unable)
         return unable
 
+    def is_uncertain(self, place: ProcessPlace, index: int) -> bool:
+        """Return whether an instance without a step counts as stuck only since it releases what it awaits."""
+        graph = self._graph
+        if self._test_idleness(place, graph.states[index]).result is not None:
+            return False
+        may_finish = not all(graph.list_locations(place).values())
+        return (
+            not may_finish and self._is_at_round_start(place, index) and not self._awaits_lock(place, index)
+        )
+
     def _test_idleness(self, place: ProcessPlace, state: State) -> _Tested:
         """The result is None unless this state alone shows whether the instance is idle."""
         process, is_idle = self._processes[place], None
@@ -154,11 +165,19 @@ class Idleness:
 
     # -- what a process waits for
 
-    def _awaits_work(self, place: ProcessPlace, index: int) -> bool:
+    def _list_guarded(self, place: ProcessPlace, index: int) -> list[Stack]:
+        """Return the tasks that wait for something other than a message or a job."""
         stacks = self._list_waiting(place, index)
-        stacks = [one for one in stacks if not one.running.position.awaited and not one.awaits_job]
-        if any(one.running.awaits_future and one.primitive not in _NOTIFICATIONS for one in stacks):
+        return [one for one in stacks if not one.running.position.awaited and not one.awaits_job]
+
+    def _awaits_lock(self, place: ProcessPlace, index: int) -> bool:
+        stacks = self._list_guarded(place, index)
+        return any(one.running.awaits_future and one.primitive not in _NOTIFICATIONS for one in stacks)
+
+    def _awaits_work(self, place: ProcessPlace, index: int) -> bool:
+        if self._awaits_lock(place, index):
             return False
+        stacks = self._list_guarded(place, index)
         if not stacks:
             return True
         if self._wakes_other(self._processes[place], self._graph.get_location(place, index)):

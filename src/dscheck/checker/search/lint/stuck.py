@@ -10,6 +10,7 @@ runs all end. Otherwise the state graph is needed, since the process may be idle
     what is known                                                 result
     it is stuck                                                   a violation
     it is stuck, but a larger budget of faults might free it      a doubt
+    it waits for what may be a lock, or a queue of work           a doubt
     there is a suspect in a loop, and the graph is too large      a doubt
     there is no suspect, and the graph is too large               a row, which `strict` refuses
 """
@@ -145,6 +146,12 @@ class StuckCheck:
             if (key := (*here, *(state[slot] for slot in slots))) in tried:
                 continue
             tried.add(key)
+            for place in [
+                one for one, polls in here.items() if not polls and idleness.is_uncertain(one, index)
+            ]:
+                del here[place]
+                wait = describe_wait(place, graph.get_paused(place, index))
+                self._add_doubt(place, f"in some run, {wait}; it is stuck unless it only waits for work")
             if certain := self._drop_doubtful(graph.system, state, here):
                 return _conclude(graph.system, graph.search.path(index), certain)
         return None
@@ -162,7 +169,7 @@ class StuckCheck:
             return _conclude(system, path, certain)
         for place, paused in waiting.items():
             reason = f"a run ends while {describe_wait(place, paused)}; only a small, finished search shows"
-            self._add_doubt(self._get_process(place), f"{reason} whether it is idle or stuck")
+            self._add_doubt(place, f"{reason} whether it is idle or stuck")
         return None
 
     def _find_path_to_suspect(self) -> tuple[System, list[EngineStep]]:
@@ -183,8 +190,9 @@ class StuckCheck:
         # The known values may include others than the reached ones, but need no scan of the states.
         if any(any(self._describe_unleft(*value)) for value in list_known_values(self.system)):
             for process, paused in list_reached_values(self.system, self.store, list(processes)):
+                name = name_doubt("stuck", process.name)
                 for reason in self._describe_unleft(process, paused):
-                    self._add_doubt(process, reason)
+                    self._doubts.setdefault(name, Doubt(reason, ADVICE, name=name))
 
     def _describe_unleft(self, process: Process, paused: Paused) -> Iterator[str]:
         """A process that never leaves its start or gets no message has a step that is "never enabled"."""
@@ -205,18 +213,13 @@ class StuckCheck:
         for place, polls in stuck.items():
             if cause := _blame_budget(system, state, place):
                 wait = describe_wait(place, unpack(system.view(state).value(place)), polls=polls)
-                self._add_doubt(
-                    self._get_process(place), f"in some run, {wait}, perhaps only because {cause}"
-                )
+                self._add_doubt(place, f"in some run, {wait}, perhaps only because {cause}")
             else:
                 certain[place] = polls
         return certain
 
-    def _get_process(self, place: ProcessPlace) -> Process:
-        return self.system.model.layout.processes.places[place]
-
-    def _add_doubt(self, process: Process, reason: str) -> None:
-        name = name_doubt("stuck", process.name)
+    def _add_doubt(self, place: ProcessPlace, reason: str) -> None:
+        name = name_doubt("stuck", self.system.model.layout.processes.places[place].name)
         self._doubts.setdefault(name, Doubt(reason, ADVICE, name=name))
 
 

@@ -1,4 +1,4 @@
-"""Warnings about vacuous properties and unbounded variables."""
+"""The doubts of a search, how they are accepted, and the note on unbounded variables."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ from dscheck import (
 )
 from dscheck.specifications.register import Register
 from model_checker.ladder_models import Climber, Ladder, OneByOne, Stuck
-from support.doubts import list_doubts
+from support.command import dscheck
+from support.doubts import list_doubts, name_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -58,7 +59,7 @@ class Vacuous(Ladder):
 
 
 def test_vacuous_properties_are_reported() -> None:
-    assert list_doubts(explore(Vacuous())) == (
+    assert tuple(doubt.reason for doubt in explore(Vacuous()).account.doubts) == (
         "fair is vacuous: it reads no variable",
         "still is vacuous: all states map to the same abstract state",
         "register is vacuous: no operation was recorded",
@@ -67,10 +68,8 @@ def test_vacuous_properties_are_reported() -> None:
 
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_ends_without_a_terminal_state_is_vacuous(engine: Any) -> None:
-    assert list_doubts(explore(Restless(), engine=engine)) == ("done is vacuous: there is no terminal state",)
-    assert (
-        list_doubts(explore(NeverOver(), engine=engine)) == ()
-    )  # a constant False states that there is none
+    assert name_doubts(explore(Restless(), engine=engine)) == ("vacuous:done",)
+    assert list_doubts(explore(NeverOver(), engine=engine)) == ()  # a constant False says that there is none
     assert list_doubts(explore(Restless(), engine=engine, deadlock=False)) == ()
 
 
@@ -167,3 +166,52 @@ def test_a_flag_is_no_collection() -> None:
 def test_large_finite_models_are_not_reported_as_unbounded(states: int) -> None:
     assert explore(Grows(what="nothing"), states=states).growing == ()
     assert explore(Ladder(climbers=3, top=90), states=states).growing == ()
+
+
+class Idle(Model):
+    x: int = var(0)
+
+    @action
+    def step(self) -> None:
+        self.x = 1 - self.x
+
+    @action
+    def reset(self) -> None:
+        require(self.x == 2)
+
+    @action
+    def stop(self) -> None:
+        require(self.x == 3)
+
+    @always
+    def is_small(self) -> bool:
+        return self.x < 2
+
+
+def test_each_doubt_is_accepted_by_its_name() -> None:
+    class Declares(Idle):
+        accepted_doubts = ("never-enabled:reset",)
+
+    assert name_doubts(explore(Idle())) == ("never-enabled:reset", "never-enabled:stop")
+    assert explore(Idle(), accept="never-enabled:stop").exit_code == 3
+    assert explore(Declares()).exit_code == 3
+    assert explore(Declares(), accept="never-enabled:stop", strict=True).exit_code == 0
+    assert explore(Declares(), walks=5, accept_walks=True, workers=1).exit_code == 3
+
+
+def test_a_search_that_was_cut_short_has_notes_instead() -> None:
+    result = explore(Idle(), states=1, allow_vacuous=True)
+    assert (result.exit_code, name_doubts(result)) == (3, ())
+    assert result.notes[0].startswith("never enabled in the explored states")
+
+
+@pytest.mark.slow
+def test_a_resumed_search_accepts_what_its_command_did(tmp_path: Any) -> None:
+    search = ["explore", "two_phase_commit", "--nodes", 2, "--depth", 4, "--checkpoint", tmp_path]
+    accept = [
+        word
+        for name in name_doubts(explore("two_phase_commit", nodes=2, depth=4))
+        for word in ("--accept", name)
+    ]
+    assert dscheck(*search, *accept, "--states", 5).exit_code == 3
+    assert dscheck("resume", tmp_path).exit_code == 0
