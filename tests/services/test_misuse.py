@@ -3,7 +3,7 @@
 import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, budget, eventually, explore, param, process, var
-from dscheck.checker.search.lint import process_graph
+from dscheck.checker.traces import process_graph
 from dscheck.cli.model_errors import located_errors
 from dscheck.common.errors import DscheckError
 from dscheck.services import Informer, Log, MariaDB, Postgres, Queue, Store

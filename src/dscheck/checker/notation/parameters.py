@@ -155,7 +155,7 @@ def list_choices[T: (int, bool, str)](cls: type, name: str, default: T) -> list[
     """Return the values that a parameter should have; none if its annotation sets no such limit.
 
     An annotation that excludes the default sets none, since a subclass may have added values on purpose. A
-    search warns of it instead.
+    search has a doubt instead.
     """
     values = list_annotated_values(cls, name, type(default))
     choices = [getattr(value, "value", value) for value in values if isinstance(value, type(default))]
@@ -165,7 +165,7 @@ def list_choices[T: (int, bool, str)](cls: type, name: str, default: T) -> list[
 def reject_misspelt(cls: type, given: Mapping[str, Any]) -> None:
     """Refuse a string that is nearly one of a parameter's choices, and that the model's methods lack.
 
-    Any other value outside the annotation may be meant, so a search only warns of it. Models are also created
+    Any other value outside the annotation may be meant, so a search only doubts it. Models are also created
     with the values in stored files, so their constructor does not call this.
     """
     for name, declared in parameters_of(cls).items():

@@ -7,7 +7,7 @@ A process is *idle* if it waits for its next request, at the top of a `while Tru
         ...                          ...                            job = self.jobs.pop()
 
 Any other wait may be a mistake, also one for a lock or an event at the top of such a loop. This test needs
-only one state, so it decides deadlocks. The warnings also use the state graph; see search/lint/idleness.py.
+only one state, so it decides deadlocks. For stuck processes, search/lint/idleness.py also uses the graph.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ modelled, so the rest runs unmodified, as any helper does.
     event_loop.py     the helper that runs the tasks of one process
     running_loop.py   what asyncio sees as its loop meanwhile
     futures.py        futures, tasks and timers
-    finalizers.py     warns of code that runs when an object is freed
+    finalizers.py     finds code that runs when an object is freed
     turn.py           the current turn, and the errors for what is not modelled
 
 Terms:

@@ -1,4 +1,4 @@
-"""Warns of code that Python runs when it frees an object: `__del__`, and the `finally` of a generator.
+"""Finds code that Python runs when it frees an object: `__del__`, and the `finally` of a generator.
 
 A search copies objects in every step, and drops a local after its last use. So such code runs at other times
 than in Python, and its effects are lost.

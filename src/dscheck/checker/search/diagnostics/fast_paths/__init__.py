@@ -4,7 +4,7 @@
               pass it a copy, such as list(...), and assign that back if it changes
 
 A *fast path* is an optimisation that depends on how the model is written. Its loss changes no verdict, and is
-no warning. It is reported only for a search that is slow by the clock, or with `--profile`.
+no doubt. It is reported only for a search that is slow by the clock, or with `--profile`.
 
     lost_path.py      the record of one loss, with the list of all fast paths
     diagnosis.py      decides when to examine a search, and what to report
