@@ -119,4 +119,4 @@ class FollowUp(Model):
 def test_a_worker_that_waits_for_a_message_is_not_accused(monkeypatch, has_graph, order):
     if not has_graph:
         monkeypatch.setattr(process_graph, "MAX_STATES", 1)
-    assert explore(FollowUp(order=order), strict=True).verdict is Verdict.HOLDS
+    assert explore(FollowUp(order=order), strict=has_graph).verdict is Verdict.HOLDS

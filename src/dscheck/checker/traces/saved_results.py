@@ -1,4 +1,4 @@
-"""Read and validate the counterexample in a result that `explore --json` has saved."""
+"""Read and validate the counterexample in a result that `explore --json` or `prove --json` has saved."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any, Final
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.errors import DscheckError
-from dscheck.common.stored import RESULT, StoredFileError
+from dscheck.common.stored import PROOF, RESULT, Format, StoredFileError
 
 _STEP_SHAPE: Final = {
     **dict.fromkeys(("label", "kind", "name", "actor"), str),
@@ -58,14 +58,24 @@ _RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 
+class _ResultOrProof(Format):
+    """A proof has its model and its counterexample in the same fields as a result."""
+
+    def check(self, schema: object, source: object) -> None:
+        (PROOF if str(schema).startswith(f"dscheck.{PROOF.name}/") else RESULT).check(schema, source)
+
+
+_SAVED: Final = _ResultOrProof(RESULT.name, RESULT.description)
+
+
 def read_result(file: Path) -> dict[str, Any]:
     """Read a saved result that names its model. Raises DscheckError if it is damaged."""
-    return RESULT.read(file, RESULT_SHAPE, SAVE_AGAIN_HINT)
+    return _SAVED.read(file, RESULT_SHAPE, SAVE_AGAIN_HINT)
 
 
 def parse_result(text: str, name: str) -> dict[str, Any]:
     """As `read_result`, for the text of a file."""
-    return RESULT.parse(text, name, RESULT_SHAPE, SAVE_AGAIN_HINT)
+    return _SAVED.parse(text, name, RESULT_SHAPE, SAVE_AGAIN_HINT)
 
 
 def read_saved_trace(
@@ -77,7 +87,7 @@ def read_saved_trace(
 
     Raises DscheckError if the result is damaged or has no trace.
     """
-    RESULT.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
+    _SAVED.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
     if saved.get("trace") is None and saved.get("beyond_depth"):
         return read_saved_trace(saved["beyond_depth"], source, translate)
     if saved.get("trace") is None:
@@ -93,7 +103,7 @@ def read_saved_trace(
 
 def list_saved_violations(saved: Mapping[str, Any], source: object) -> dict[str, Any]:
     """Return the results in a saved result by the name of what has failed; several after `keep_going`."""
-    RESULT.validate(saved, source, _VIOLATIONS_SHAPE, SAVE_AGAIN_HINT)
+    _SAVED.validate(saved, source, _VIOLATIONS_SHAPE, SAVE_AGAIN_HINT)
     if "verdicts" in saved:
         names = {entry["violation"]: entry["name"] for entry in saved["verdicts"]}
         numbered = enumerate(saved.get("violations", ()))
