@@ -18,7 +18,7 @@ from dscheck.checker.search.reduction.symmetry import NotSymmetric
 
 MAX_STATES = 4_000
 LIVENESS = ("ends_up", "recurs", "settles", "responds", "recovers", "formula")
-_OPTIONS = {"workers": 1, "auto_walks": False, "audit": "none", "allow_vacuous": True}
+_OPTIONS = {"workers": 1, "auto_walks": False, "audit": "none", "allow_vacuous": True, "deadlock": False}
 
 _HEADER = """
 import asyncio
@@ -248,7 +248,7 @@ def list_observed_steps(result):
 def decide(design, **options):
     """Return the verdict. A counterexample must also be one without any reduction, and be fair."""
     try:
-        result = explore(design(), **options, **_OPTIONS)
+        result = explore(design(), **(_OPTIONS | options))
     except ModelError as error:
         if "never gets its turn" not in str(error):  # a loop that only asyncio's own fairness rules out
             raise

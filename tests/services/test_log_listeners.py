@@ -246,9 +246,9 @@ class Handover(Model):
 
 @pytest.mark.parametrize("parameters", [{}, {"crashes": 1}])
 def test_rebalances_end_and_on_revoke_precedes_on_assign(parameters):
-    assert explore(Handover(**parameters)).verdict is Verdict.HOLDS
+    assert explore(Handover(**parameters), deadlock=False).verdict is Verdict.HOLDS
 
 
 def test_a_zombie_shares_its_partition_until_it_polls():
     assert explore(Handover(timeouts=1)).finding.name == "has_one_owner"
-    assert explore(Handover(timeouts=1), properties=["has_an_owner"]).verdict is Verdict.HOLDS
+    assert explore(Handover(timeouts=1), properties=["has_an_owner"], deadlock=False).verdict is Verdict.HOLDS

@@ -9,7 +9,7 @@ import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, always, budget, eventually, explore, param, process, var
 from dscheck.services.queue import Queue
-from support.doubts import list_doubts
+from support.doubts import list_doubts, name_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -285,3 +285,29 @@ def test_a_bug_is_found_and_its_fix_holds(design, violated):
     assert explore(design()).finding.name == violated
     fixed = explore(design(is_fixed=True), strict=True)
     assert (fixed.verdict, list_doubts(fixed)) == (Verdict.HOLDS, ())
+
+
+class NeedsRedelivery(Model):
+    is_done: bool = var(False)
+
+    def setup(self):
+        [self.queue] = self.make(Queue, 1, "q")
+        self.queue.timeouts = 0
+
+    @process
+    async def work(self):
+        await self.queue.send("job")
+        await self.queue.receive()
+        await self.queue.ack(await self.queue.receive())
+        self.is_done = True
+
+    @always
+    def is_acknowledged_when_done(self):
+        return not (self.is_done and self.queue.messages)
+
+
+@pytest.mark.slow
+def test_a_wait_for_a_visibility_timeout_beyond_the_limit_is_no_violation():
+    result = explore(NeedsRedelivery())
+    assert (result.verdict, name_doubts(result)[0]) == (Verdict.UNDECIDED, "stuck:work")
+    assert "q1.timeouts allows no further visibility timeout" in result.sentence()

@@ -7,7 +7,7 @@ import pytest
 
 from dscheck import Model, ModelError, Node, Verdict, always, explore, process, remote, require, var
 from dscheck.services import Kafka, Postgres, Queue, Redis
-from support.doubts import list_mistakes
+from support.doubts import list_mistakes, name_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -55,7 +55,7 @@ def count_rows(database):
     return len(database.rows("t"))
 
 
-def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
+def test_a_process_that_inspects_a_service_gets_a_doubt_for_each_line():
     class Inspects(Base):
         @process
         async def run(self, w: Worker):
@@ -68,7 +68,7 @@ def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
             await self.db.select("t")
 
     result = search(Inspects())
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     pattern = r"\w+ \(test_reviewed_uses.py, line \d+\): `(.*)` is for properties: .*; await (.*) instead"
     assert dict(re.fullmatch(pattern, warning).groups() for warning in list_mistakes(result)) == {
         "self.db.rows": "its select(...)",
@@ -78,7 +78,7 @@ def test_a_process_that_inspects_a_service_gets_a_warning_for_each_line():
         "self.kafka.lag": "a @remote method of a subclass",
         "database.rows": "its select(...)",
     }
-    assert set(list_mistakes(result)) <= set(list_mistakes(result))
+    assert "inspection:run" in name_doubts(result)
 
 
 def test_properties_scripts_assertions_and_namesakes_get_none():
@@ -122,7 +122,7 @@ class HasRecords(Consumes):
         self.kafka.append("a")
 
 
-def test_a_consumer_that_never_reads_the_records_of_setup_gets_a_warning():
+def test_a_consumer_that_never_reads_the_records_of_setup_gets_a_doubt():
     class FromStart(HasRecords):
         @process
         async def run(self, w: Worker):
@@ -130,7 +130,7 @@ def test_a_consumer_that_never_reads_the_records_of_setup_gets_a_warning():
             self.seen = 9 * len(records)
 
     result = search(HasRecords())
-    assert result.verdict is Verdict.HOLDS
+    assert (result.exit_code, "skipped-records:kafka1" in name_doubts(result)) == (3, True)
     [warning] = [text for text in list_mistakes(result) if "never reads the records of setup" in text]
     assert re.match(r'run \(test_reviewed_uses.py, line \d+\): .*auto_offset_reset="earliest"', warning)
     assert search(FromStart()).verdict is Verdict.VIOLATED
@@ -150,7 +150,7 @@ def test_a_timeout_is_not_taken_for_the_size_of_a_batch():
     class Polls(Base):
         @process
         async def run(self):
-            await self.kafka.subscribe("g").poll(1.0)
+            await self.kafka.subscribe("g").poll(1.0, wait=False)
 
     advice = "sets max_records to 1.0; for a timeout, write poll(wait=False)"
     assert sum(warning.endswith(advice) for warning in list_mistakes(search(Polls()))) == 1

@@ -215,7 +215,7 @@ def list_endings(model):
             self.ending = self.app.result, self.v
 
     result = explore(Observed())
-    assert result.verdict is Verdict.HOLDS, result
+    assert (result.stop, result.finding) == ("exhausted", None), result
     graph = result.to_networkx()
     return {graph.nodes[n]["variables"]["ending"] for n in graph if not graph.out_degree(n)}
 

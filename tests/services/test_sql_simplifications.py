@@ -68,26 +68,26 @@ def call(method, *, atomic_methods=False):
         def has_no_duplicate(self):
             return len(self.db.rows("jobs")) <= 1
 
-    return explore(Calling(), strict=True)
+    return explore(Calling())
 
 
 @pytest.mark.parametrize(
     "method", ["select_and_insert", "read_and_insert", "call_another_method", "insert_in_a_loop"]
 )
-def test_several_statements_in_one_step_give_a_warning(method):
+def test_several_statements_in_one_step_give_a_doubt(method):
     result = call(method)
     assert result.verdict is Verdict.UNDECIDED
-    [warning] = list_doubts(result)
-    assert warning.startswith(f"Database.{method} runs several statements")
+    [doubt] = list_doubts(result)
+    assert doubt.startswith(f"Database.{method} runs several statements")
 
 
-def test_a_subquery_gives_a_warning():
-    [warning] = list_doubts(call("use_a_subquery"))
-    assert "races of a subquery" in warning
+def test_a_subquery_gives_a_doubt():
+    [doubt] = list_doubts(call("use_a_subquery"))
+    assert "races of a subquery" in doubt
 
 
 @pytest.mark.parametrize("method", ["insert_once", "join"])
-def test_what_one_statement_can_do_gives_no_warning(method):
+def test_what_one_statement_can_do_gives_no_doubt(method):
     assert call(method).verdict is Verdict.HOLDS
 
 

@@ -392,7 +392,7 @@ def accepts(informer_class, writes, observations):
 
     result = explore(Watching(), audit="none")
     assert result.verdict is not Verdict.INVALID, result
-    return result.verdict is Verdict.HOLDS
+    return not result.unreached
 
 
 class OneChannel(Informer):

@@ -595,6 +595,12 @@ class Log(Node):
     def _list_running(self, group: str | None = None) -> list[MemberId]:
         return [consumer for consumer in self._list_consumers(group) if not consumer.caller.has_crashed]
 
+    def _describe_spent_limit(self) -> str:
+        """A real group would expel a member that never polls, which may free a process that seems stuck."""
+        is_slow = any(self._is_active[one] and not self._is_polling[one] for one in self._list_running())
+        is_spent = is_slow and self._timeouts_so_far >= self.timeouts
+        return f"{self}.timeouts allows no further consumer to be expelled" if is_spent else ""
+
     def _check_consumer(self, consumer: MemberId) -> None:
         if consumer not in self._members:
             raise ModelError(

@@ -341,6 +341,11 @@ class Queue(Node):
             self._current[receipt] = None
         self._replace(index, Entry(body, deliveries, "hidden", receipts))
 
+    def _describe_spent_limit(self) -> str:
+        """A real queue would deliver such a message again, which may free a process that seems stuck."""
+        is_spent = self._timeouts_so_far >= self.timeouts and any(map(self._is_held, self._entries))
+        return f"{self}.timeouts allows no further visibility timeout" if is_spent else ""
+
     def _is_held(self, entry: Entry) -> bool:
         return any(
             receipt in self._current and self._is_open(receipt) and not receipt.consumer.has_crashed

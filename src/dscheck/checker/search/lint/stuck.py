@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.presentation import is_service
 from dscheck.checker.notation.processes.endings import is_idle, is_in_loop
 from dscheck.checker.rules.slot import number_at, pad_state, state_at
 from dscheck.checker.rules.system import System
@@ -248,8 +249,13 @@ def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
     """Return how a budget may keep a process waiting, as one for a restart does; empty if none does.
 
     A lost message, or a crash and a restart, is a fault that the model has asked for, and so is no excuse.
+    A service with a limit of its own describes that with its method `_describe_spent_limit`.
     """
     layout, view = system.model.layout, system.view(state)
+    with system.reading(state):
+        for node in filter(is_service, layout.nodes):
+            if limit := hasattr(node, "_describe_spent_limit") and node._describe_spent_limit():
+                return str(limit)
     if not layout.can_happen("crash"):
         return ""
     if down := next((node for node, up in layout.up.items() if not view.value(up)), None):
