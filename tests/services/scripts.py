@@ -41,7 +41,7 @@ def collect_results(result):
 
 
 def list_results(service, script, **options):
-    return collect_results(explore(build_model(service, script, **options), audit="none"))
+    return collect_results(explore(build_model(service, script, **options), audit="none", deadlock=False))
 
 
 def compare(observed, service, script, *, assumed=None, left_out=None, **options):

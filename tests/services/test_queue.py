@@ -296,7 +296,7 @@ class NeedsRedelivery(Model):
 
     @process
     async def work(self):
-        await self.queue.send("job")
+        await self.queue.publish("job")
         await self.queue.receive()
         await self.queue.ack(await self.queue.receive())
         self.is_done = True
