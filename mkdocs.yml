@@ -185,6 +185,7 @@ nav:
       - reference/python.md
       - reference/json.md
       - reference/compatibility.md
+      - reference/secrets.md
       - reference/glossary.md
       - Models:
           - reference/notation.md

@@ -99,14 +99,8 @@ def test_private_server(server):
         assert passes(twice(sell, db, suffix="FOR UPDATE"), db, schedules=15)
 
 
-def test_mariadb_replaces_mysql_with_a_warning(monkeypatch):
+def test_mariadb_does_not_replace_a_missing_mysql(monkeypatch):
     monkeypatch.setattr(store, "_is_installed", lambda launcher: launcher is MariaDB)
-    with pytest.warns(UserWarning, match="uses MariaDB"):
-        assert store.MysqlStore()._choose_launcher() is MariaDB
-
-
-def test_missing_server(monkeypatch):
-    monkeypatch.setattr(store, "_is_installed", lambda _: False)
     with pytest.raises(DscheckError, match="install mysql-server"):
         open_store(database("mysql"))
 

@@ -13,10 +13,12 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.redaction import restore
+from dscheck.common.launching.access import get_access
+from dscheck.common.redaction import mask_variables, restore
 from dscheck.common.stored import RECORDING_PLAN, StoredFileError
 from dscheck.harness.plan import PLAN_FILE, FaultStep, Plan
 from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place
@@ -45,6 +47,7 @@ _SHAPE: Final = {
     "node_names": [str],
     "plan": dict,
     "model?": str,
+    "variables?": {"*": str},
     **PLACE_SHAPE,
 }
 SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
@@ -67,6 +70,8 @@ class SavedPlan(NamedTuple):
     node_names: list[str]
     """The names by which those commands refer to the nodes, if the user has chosen them."""
     plan: Plan
+    variables: Mapping[str, str] = MappingProxyType({})
+    """What the programs got with `--env`. The file has only the names of secret ones."""
 
     @property
     def faults(self) -> list[str]:
@@ -90,6 +95,7 @@ def check_steps(plan: Plan, targets: Mapping[str, Sequence[str]]) -> None:
 
 def write_plan(folder: Path, saved: SavedPlan, model: str | None = None) -> None:
     stored = {**RECORDING_PLAN.header(), **saved._asdict(), "plan": saved.plan.to_json()}
+    stored["variables"] = mask_variables(get_access().variables)
     stored |= describe_place(folder) | ({"model": model} if model else {})
     (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
 
@@ -97,7 +103,7 @@ def write_plan(folder: Path, saved: SavedPlan, model: str | None = None) -> None
 def read_plan(path: Path, system: str = "") -> SavedPlan:
     """Read the options and faults that a recorded run has saved. No code of the run is imported.
 
-    To inject the same faults again, pass the result's `plan` and `tuple(faults)` to `Run`.
+    To inject the same faults again, pass its `plan`, `tuple(faults)` and `variables` (as `env`) to `Run`.
 
     Args:
         path: A run's folder, or its `plan.json`.
@@ -110,6 +116,7 @@ def read_plan(path: Path, system: str = "") -> SavedPlan:
 
     Raises:
         StoredFileError: If the file is missing or damaged. It is a `DscheckError`.
+        DscheckError: If the plan names a secret variable that is not set.
     """
     file = path / PLAN_FILE if path.is_dir() else path
     if path.is_dir() and not file.exists():
@@ -144,4 +151,5 @@ def read_plan(path: Path, system: str = "") -> SavedPlan:
         commands=stored["commands"],
         node_names=stored["node_names"],
         plan=plan,
+        variables={name: relocate(value) for name, value in stored.get("variables", {}).items()},
     )

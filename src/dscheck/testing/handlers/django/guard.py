@@ -7,7 +7,6 @@ once, and wrappers belong to their threads. So each wrapper is checked when it i
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import wraps
@@ -36,6 +35,7 @@ from dscheck.testing.handlers.django.addresses import (
     point_at,
     read_address,
 )
+from dscheck.testing.summaries import report_summary
 
 
 @contextmanager
@@ -189,9 +189,8 @@ class _Guard:
         try:
             creation._destroy_test_db(entry["NAME"], verbosity=0)
         except Exception as error:
-            warnings.warn(
-                f"dscheck could not remove the test database {entry['NAME']}: {error}", stacklevel=1
-            )
+            # The tests have ended, and their verdicts do not depend on this.
+            report_summary(f"the test database {entry['NAME']} is left behind; drop it by hand ({error})")
 
 
 def _list_wrappers() -> list[Any]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import warnings
 from contextlib import ExitStack
 
 from dscheck.common.errors import DscheckError
@@ -77,19 +76,12 @@ class MysqlStore(MariadbStore):
     name = "mysql"
 
     def _choose_launcher(self) -> type[MariaDB]:
-        if _is_installed(MySQL):
-            return MySQL
-        if not _is_installed(MariaDB):
+        if not _is_installed(MySQL):
             raise DscheckError(
-                'database("mysql") needs a server: install mysql-server 8.0 or later, or mariadb-server, '
-                "or give the URL of a running server"
+                'database("mysql") needs a server: install mysql-server 8.0 or later, or give the URL of a '
+                'running server; for MariaDB, write database("mariadb")'
             )
-        warnings.warn(
-            'database("mysql") uses MariaDB, since MySQL is not installed: put its mysqld on the PATH, '
-            'or write database("mariadb")',
-            stacklevel=1,
-        )
-        return MariaDB
+        return MySQL
 
 
 def _is_installed(launcher: type[MariaDB]) -> bool:
