@@ -15,6 +15,7 @@ import click
 from click.core import ParameterSource
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.access import get_access
 from dscheck.recording.faults import list_faults
 from dscheck.recording.plan_file import read_plan
 from dscheck.recording.steps import list_step_variants
@@ -62,6 +63,7 @@ def apply_plan(
     # The option `faults` has built-in faults and the system's steps. A command of the same name replaces one.
     known = (*list_faults(system), *list_step_variants(system))
     faults = tuple(name for name in saved.faults if name in known and name not in given_commands)
+    values["env"] = {**saved.variables, **get_access().variables}
     return {**options, **values, "faults": faults, "plan": saved.plan}
 
 
