@@ -3,20 +3,19 @@
 from contextlib import contextmanager
 from unittest.mock import patch
 
-from dscheck.checker.rules.audits import set_order
-from dscheck.checker.search import auditing
+from dscheck.checker.rules import system
+from dscheck.checker.rules.audits.set_dependences import SetOrderFindings
 
 
 @contextmanager
 def recording_dependences():
-    found, original = set(), set_order.require_chosen_orders
+    """Yield a set, which has those of all searches once the block has ended."""
+    found, created = set(), []
 
-    def record(system):
-        found.update(system.set_orders.dependences)
-        original(system)
+    def create():
+        created.append(SetOrderFindings())
+        return created[-1]
 
-    with (
-        patch.object(set_order, "require_chosen_orders", record),
-        patch.object(auditing, "require_chosen_orders", record),
-    ):
+    with patch.object(system, "SetOrderFindings", create):
         yield found
+    found.update(dependence for findings in created for dependence in findings.dependences)

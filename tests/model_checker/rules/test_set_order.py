@@ -348,7 +348,9 @@ def test_a_handler_may_depend_on_a_set_in_its_message(tmp_path, names, network):
 def test_a_property_may_depend_on_the_order(tmp_path, decorator, result):
     model = write_model(tmp_path, members=f"@{decorator}\ndef checked(self):\n    return {result}")
     assert search(tmp_path, model) == [("checked", f"return {result}")]
-    assert list_order_doubts(explore(model)) == ["set-order:checked"]
+    result = explore(model)
+    assert result.exit_code == (1 if decorator == "sometimes" else 3)
+    assert "depends on the order of a set" in str(result)
 
 
 @pytest.mark.parametrize(("wrong", "expected"), [("len(self.finite) == 2", 1), ("True", 0)])

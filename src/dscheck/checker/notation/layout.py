@@ -106,7 +106,8 @@ class Layout:
         self.singletons = SingletonWatch(self)
         self.globals = Globals(self)
         self.type_substitutes = self.proxy_uses.find_type_substitutes()
-        self._exposed = self.proxy_uses.exposed_names
+        # A `type` that cannot be replaced may get any variable.
+        self._exposed = None if self.type_substitutes.kept_in else self.proxy_uses.exposed_names
         self.plain_constants = PlainConstants(self, self.code.may_use)
         self._whole_variables: dict[Variable, Variable] = {}
         self.links: Place | None = None

@@ -14,7 +14,7 @@ If the source shows an `is` that may get two records, all runs of its method are
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from functools import cache
 from itertools import chain, islice, starmap
 from typing import TYPE_CHECKING, Any, Final
@@ -114,7 +114,7 @@ class IdentityAudit:
                 return instance.name
         if scope is None or counterexample:
             return ""
-        for name in self._list_suspects(may_compare):
+        for name in self._list_suspects():
             repeater = Repeater(system, budget, limit_runs(budget))
             subjects, are_all = self._list_subjects(name, scope, repeater)
             if any(differs(subject, repeater, None) for subject in subjects):
@@ -134,13 +134,15 @@ class IdentityAudit:
                 name=name_doubt("identity", name),
             )
 
-    def _list_suspects(self, may_compare: Callable[[object], bool]) -> list[str]:
-        from dscheck.checker.rules.audits.key_uses.methods import find_record_comparers
-
+    def _list_suspects(self) -> list[str]:
         system = self._system
         assert system.surroundings is not None
         sources = {(one.name, one.source) for one in system.instances if one.kind in (*STEPS, *PREDICATES)}
-        sources = {(name, source) for name, source in sources if may_compare(source)}
+        has_open_is = cache(system.surroundings.has_open_is)
+        if not has_open_is() or not (sources := {(name, one) for name, one in sources if has_open_is(one)}):
+            return []
+        from dscheck.checker.rules.audits.key_uses.methods import find_record_comparers  # slow to import
+
         with_id = {name for name, source in sources if system.surroundings.may_call_id(source)}
         return sorted(with_id | find_record_comparers(system, {name for name, _ in sources} - with_id))
 

@@ -20,6 +20,7 @@ from types import CodeType, FunctionType, UnionType
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from dscheck.checker.notation.constants import VariableOwner
+from dscheck.checker.notation.messages import Message
 from dscheck.checker.rules.python_functions import Argument, Item, Returned, find_behavior, resolve_global
 from dscheck.common.syntax import Function, find_definition, read_source
 
@@ -141,8 +142,18 @@ class Operands:
         return name in self._function.__globals__ or name in self._function.__code__.co_freevars
 
     def _is_unique(self, node: ast.expr) -> bool:
-        is_enum = isinstance(node, ast.Attribute) and isinstance(self.resolve(node.value), EnumType)
-        return isinstance(node, ast.Constant) or self._is_owner(node) or is_enum
+        match node:
+            case ast.Attribute(ast.Name(name), "src" | "dst") if self._is_message(name):
+                return True
+            case ast.Attribute(owner):
+                return isinstance(self.resolve(owner), EnumType)
+        return isinstance(node, ast.Constant) or self._is_owner(node)
+
+    def _is_message(self, name: str) -> bool:
+        match self._bindings.get(name):
+            case [ast.arg(_, ast.expr() as annotation)]:
+                return isinstance(cls := self.resolve(annotation), type) and issubclass(cls, Message)
+        return False
 
     def _is_owner(self, node: ast.expr) -> bool:
         """Return whether it is a parameter that stands for the model or a node."""

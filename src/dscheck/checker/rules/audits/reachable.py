@@ -108,15 +108,20 @@ class Reachable:
             comparing = [function for function in comparing if function in called]
         return self._may_compare_indirectly or any(map(self._compares_records, comparing))
 
-    def has_open_is(self) -> bool:
+    def has_open_is(self, method: object = None) -> bool:
         """As `may_compare_records`, if a line of the user's shows it."""
-        own = (one for one in self._comparing if not is_service_file(one.__code__.co_filename))
-        return any(map(self._compares_records, own)) or self.may_call_id()
+        comparing = (one for one in self._list_own(method) if one in self._comparing)
+        return any(map(self._compares_records, comparing)) or self.may_call_id(method)
 
     def may_call_id(self, method: object = None) -> bool:
-        called = self._code.list_called(method) if method in self._code.functions else self._code.functions
-        codes = (one.__code__ for one in called if "id" in used_names(one.__code__))
-        return any(may_read_global(code, "id") and not is_service_file(code.co_filename) for code in codes)
+        codes = (function.__code__ for function in self._list_own(method))
+        return any("id" in used_names(code) and may_read_global(code, "id") for code in codes)
+
+    def _list_own(self, method: object) -> list[FunctionType]:
+        """Return the functions that a method may call, or else all, apart from those of services."""
+        code = self._code
+        called = code.list_called(method) if method in code.functions else code.list_functions(code.reached)
+        return [function for function in called if not is_service_file(function.__code__.co_filename)]
 
     def _compares_records(self, function: FunctionType) -> bool:
         if function.__code__.co_qualname.startswith(_DATACLASS_METHODS):

@@ -18,10 +18,11 @@ from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from functools import cache, partial
-from types import BuiltinFunctionType, MethodDescriptorType, MethodType, MethodWrapperType
+from types import BuiltinFunctionType, FunctionType, MethodDescriptorType, MethodType, MethodWrapperType
 from typing import Any, Final, NamedTuple
 
 from dscheck._compat.catalogue import relies_on_canonical_order
+from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.codec import SortedSet
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.sets import TrackedSet
@@ -40,6 +41,7 @@ MAX_PERMUTED: Final = 7
 _ITERATING_METHOD: Final = Behavior(iterates=range(1, 2))
 _ITERATE_OVER_ITEMS: Final = (itertools.chain.from_iterable, itertools.starmap)
 _METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
+_OWN_CLASSES: Final = (FunctionType, MethodType)
 _LIBRARIES: Final = ("dscheck.checker", "collections")
 _SET_ITERATORS: Final = (set.__iter__, frozenset.__iter__, SortedSet.__iter__, TrackedSet.__iter__)
 
@@ -184,6 +186,11 @@ class Site(NamedTuple):
 
     def bind(self, function: Any) -> Any:
         """Return a function that is about to be called, or one that first arranges the sets that it gets."""
+        if (
+            id(getattr(function, "__code__", None) if type(function) in _OWN_CLASSES else None)
+            in original_codes
+        ):
+            return function  # it is instrumented itself
         if behavior := find_behavior(function):
             is_affected = behavior.may_show_order or behavior.calls
             return partial(self._consume, function, behavior, 0) if is_affected else function

@@ -94,6 +94,8 @@ class Heap:
         """The frames and names of the locals that other code may assign or read at any time."""
         self.network = Summary(list)
         """The messages that the method sends."""
+        self.network_views: set[Summary] = set()
+        """The results of `in_flight`. Unlike Python's sets, they have a defined order."""
         self.shrunk: set[Summary] = set()
         """The dicts from which it removes keys."""
         self._created: dict[Hashable, Summary] = {}
@@ -316,7 +318,7 @@ class Heap:
             orders.update(self._orders.get(summary, ()))
             if summary.cls in DICTS and summary.cls is not OrderedDict:
                 orders |= summary.labels
-            elif summary.cls in SETS and self._orders_sets:
+            elif summary.cls in SETS and self._orders_sets and summary not in self.network_views:
                 orders.add(SET_ORDER)
             elif summary.cls is Unknown:
                 orders.update(summary.labels, self._orders.get(self.unknown, ()))

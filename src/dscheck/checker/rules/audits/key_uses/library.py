@@ -431,6 +431,8 @@ def _copy(code: Expressions, _: Any, call: Call) -> Value:
     original = unite(call.arguments[:1])
     if len(call.arguments) != 1 or any(issubclass(one.cls, Node | Model | Iterator) for one in original):
         raise UnknownUseError
+    if not code.heap.network_views.isdisjoint(original):  # the copy is a built-in set
+        raise UnknownUseError
     code.heap.compare(original)
     return original
 
@@ -569,11 +571,9 @@ def _list_instances(code: Expressions, function: Any, call: Call) -> Value:
         heap.compare(unite(call.keywords.values()))
         heap.observe(only(heap.network))  # a loop may read the result while it sends
         messages = heap.stored.messages | heap.read(heap.network)
-        return heap.collect(
-            call.site,
-            frozenset,
-            frozenset(one for one in messages if issubclass(one.cls, (*classes, Unknown))),
-        )
+        matching = frozenset(one for one in messages if issubclass(one.cls, (*classes, Unknown)))
+        heap.include(heap.network_views, view := heap.collect(call.site, frozenset, matching))
+        return view
     nodes = heap.stored.summarize(node for node in heap.stored.layout.nodes if isinstance(node, classes))
     return heap.collect(
         call.site, list, heap.create_tuple(call.site, [nodes, nodes]) if function is Model.pairs else nodes

@@ -15,10 +15,8 @@ from dscheck.checker.rules.audits.key_uses.heap import Heap
 from dscheck.checker.rules.audits.key_uses.statements import Interpreter
 from dscheck.checker.rules.audits.key_uses.stored import Stored
 from dscheck.checker.rules.audits.key_uses.summaries import SET_ORDER, UNKNOWN_SETS, UnboundedUseError, Value
-from dscheck.checker.rules.audits.operands import Operands, find_syntax
 from dscheck.checker.rules.instances import CONDITION, CONJUNCT, CONTINUATION, DERIVED, Instance
 from dscheck.common.errors import ModelError
-from dscheck.common.user_frames import is_service_file
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -121,21 +119,11 @@ def find_set_order_uses(system: CompiledModel, names: Collection[str]) -> SetOrd
 
 
 def find_record_comparers(system: CompiledModel, names: Collection[str]) -> set[str]:
-    """Return those of some methods that may apply `is` to records, apart from services' code."""
-    stored, code = Stored(system.encoding), system.model.layout.code
-    found = set()
+    """Return those of some methods that may apply `is` to records, or cannot be interpreted."""
+    stored, found = Stored(system.encoding), set()
     for method in list_methods(system):
-        if method.name in names and method.name not in found:
-            is_interpreted = interpret(method, heap := Heap(stored)) is not None
-            called = code.list_called(method.function) if method.function in code.functions else []
-            own = (function for function in called if not is_service_file(function.__code__.co_filename))
-            if heap.compares_records if is_interpreted else any(_has_open_is(system, one) for one in own):
-                found.add(method.name)
+        if method.name in names and (
+            interpret(method, heap := Heap(stored)) is None or heap.compares_records
+        ):
+            found.add(method.name)
     return found
-
-
-def _has_open_is(system: CompiledModel, function: FunctionType) -> bool:
-    definition = find_syntax(function.__code__)
-    return (
-        definition is not None and Operands(function, definition, system.model.layout).may_compare_records()
-    )
