@@ -166,6 +166,7 @@ nav:
       - faults/simulation-reports.md
       - faults/simulation-limits.md
       - faults/containers.md
+      - faults/sandbox.md
   - Implementations:
       - implementations/code-to-test.md
       - implementations/follow.md

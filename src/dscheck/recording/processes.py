@@ -81,7 +81,7 @@ class Server:
         self.servers.append(Server(command, self.folder / "node-1.log", host=host))
 
     It inherits few variables, and writes only in the system's folder and in private views of others, which
-    last from one start to the next; see `dscheck guide isolation`.
+    last from one start to the next; see `dscheck guide sandbox`.
     """
 
     def __init__(

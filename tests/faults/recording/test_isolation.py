@@ -18,6 +18,8 @@ from dscheck.common.launching.denials import find_denied_write
 from dscheck.common.launching.sandbox import Sandbox
 from dscheck.common.redaction import redact
 from dscheck.recording.processes import Server, describe_denied_writes, describe_private_files
+from dscheck.recording.systems import resolve_system
+from dscheck.simulation.servers.client_program.withheld import list_withheld_variables
 from support.command import dscheck
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux confines programs")
@@ -222,6 +224,17 @@ def test_an_application_leaves_the_project_alone(
     assert (project / "store").read_text() == "precious"
     if "--simulate" in mode:
         assert "0815" not in (project / "saved/history.jsonl").read_text()
+
+
+def test_variables_that_simulated_clients_read_but_lack_are_listed(
+    project: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reads = 'os.getenv("A"), os.environ["B"], "C" in os.environ, os.environ["PATH"], os.getenv("UNSET")'
+    (project / "office.py").write_text(f"{OFFICE}\nread = lambda: ({reads})\n")
+    for name in ("A", "B", "C", "D", "API_KEY"):
+        monkeypatch.setenv(name, "1")
+    omissions = list_withheld_variables(resolve_system("./office.py")[0], granted={"B"})
+    assert [one.name.removeprefix("withheld-variable:") for one in omissions] == ["A", "API_KEY", "C"]
 
 
 @pytest.mark.exhaustive

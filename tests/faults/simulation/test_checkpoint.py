@@ -24,9 +24,6 @@ from dscheck.recording import Application, Role, Workload
 class Box(Application):
     roles, election_seconds, settle_seconds = {"box": Role(serves_clients=True)}, 0.1, 0.01
 
-    def environment(self, node):
-        return {"MODE": os.environ.get("BOX_MODE", "")}
-
     def read(self, node, name):
         return self.run_command(node, ["cat", name])
 
@@ -102,7 +99,7 @@ def test_resume_repeats_the_command_with_further_runs():
     [
         (lambda _: Path("box.py").write_text(SOURCE + "# edited"), "box.py has changed"),
         (lambda _: Path("early").write_text("no"), "early has changed"),
-        (lambda patch: patch.setenv("BOX_MODE", "fast"), "the environment of box has changed"),
+        (lambda patch: patch.setenv("NODE_PATH", "/other"), "the environment of box has changed"),
         (lambda patch: patch.setenv("BOX_FILE", "late"), "the calls of the run without faults have changed"),
     ],
 )

@@ -176,7 +176,7 @@ def test_class_has_simulated_time_and_its_error_has_its_line(monkeypatch):
     monkeypatch.setattr(systems.Sleeping, "seconds", 50)
     expected = r"library_systems.py, line \d+: LookupError: slept 50 s in 2030, with the environment"
     with pytest.raises(DscheckError, match=expected):
-        simulate(systems.Sleeping)
+        simulate(systems.Sleeping, env=["NOTE"])
 
 
 @pytest.mark.exhaustive

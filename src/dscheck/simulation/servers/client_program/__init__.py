@@ -11,6 +11,7 @@ In reading order:
 
     choice   decides whether a class needs the program
     remote   dscheck's side
+    withheld finds the variables that the class reads, but does not get
     node     the program's machine
     main     the program, which finds the user's modules with `search_path`
     garbage  decides when the program collects its garbage

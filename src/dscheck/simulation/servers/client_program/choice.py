@@ -56,22 +56,27 @@ def find_declared_need(system: type[System]) -> bool | None:
 @cache
 def uses_open_connection(system: type[System]) -> bool:
     """Return whether the modules of the class, or the user's modules that they import, use that function."""
+    return any(
+        any(map(_connects, list_nodes(module)))
+        or any(one is open_connection for one in vars(module).values())
+        for module in list_class_modules(system)
+    )
+
+
+def list_class_modules(system: type[System]) -> list[ModuleType]:
+    """Return the modules of the class and its bases, and the user's modules that they import."""
     modules = [module for base in _list_bases(system) if (module := inspect.getmodule(base))]
     for module in modules:
-        if any(map(_connects, _list_nodes(module))):
-            return True
         for value in list(vars(module).values()):
-            if value is open_connection:
-                return True
             if isinstance(value, ModuleType | FunctionType | type):
                 other = inspect.getmodule(value)
                 file = getattr(other, "__file__", None)
                 if other and file and other not in modules and is_user_code(file):
                     modules.append(other)
-    return False
+    return modules
 
 
-def _list_nodes(module: ModuleType) -> list[ast.AST]:
+def list_nodes(module: ModuleType) -> list[ast.AST]:
     try:
         tree = parse_text(inspect.getsource(module))
     except OSError, TypeError:
@@ -85,13 +90,13 @@ def _connects(node: ast.AST) -> bool:
         case ast.ImportFrom(module=str(module), names=names) if module.partition(".")[0] == "dscheck":
             return any(alias.name == "open_connection" for alias in names)
         case ast.Attribute(attr="open_connection", value=owner):
-            return _get_last_name(owner) != "asyncio"
+            return get_last_name(owner) != "asyncio"
         case ast.Attribute(attr="connect", value=ast.Subscript(value=owner) | owner):
-            return _get_last_name(owner) in ("host", "hosts")
+            return get_last_name(owner) in ("host", "hosts")
     return False
 
 
-def _get_last_name(node: ast.AST) -> str:
+def get_last_name(node: ast.AST) -> str:
     return node.id if isinstance(node, ast.Name) else node.attr if isinstance(node, ast.Attribute) else ""
 
 
