@@ -128,6 +128,13 @@ def test_changes_are_private_and_survive_a_restart(machine: str, project: Path, 
 
 
 @pytest.mark.slow
+def test_a_view_within_another_has_its_own_overlay(project: Path) -> None:
+    """Otherwise an ordinary user could not write in a project below a folder of root's."""
+    mounts = run_scripts(MACHINES["ordinary user"], "cat /proc/self/mounts")
+    assert f"dscheck {project} overlay" in mounts
+
+
+@pytest.mark.slow
 def test_a_machine_that_cannot_confine_is_refused(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert "set DSCHECK_UNCONFINED=1" in run_scripts(POWERLESS, "echo a > store")
     assert (project / "store").read_text() == "precious"

@@ -89,25 +89,22 @@ def mount_views(layers: Mapping[str, str], writable: Collection[str]) -> list[st
     `layers` has each wanted view, with a folder for its changes. Call this in a new mount namespace.
     """
     mount_points = {path for path in _list_mount_points() if any(is_within(path, one) for one in layers)}
-    overlays, views = list[str](), []
+    views = []
     with open_handles([*layers, *layers.values(), *writable, *mount_points, SHARED_MEMORY]) as handles:
-        for folder in sorted(layers):  # the outer ones first
-            # An overlay shows only one file system, so those that are mounted within it are mounted again.
-            outer = [path for path in overlays if is_within(folder, path)]
-            hidden = [path for path in mount_points if is_within(folder, path)]
-            if not outer or any(path != outer[-1] and is_within(path, outer[-1]) for path in hidden):
-                try:
-                    _mount_overlay(folder, handles[folder], handles[layers[folder]])
-                except OSError, KeyError:
-                    continue
-                overlays.append(folder)
-                for path in sorted(mount_points & handles.keys()):
-                    if path != folder and is_within(path, folder):
-                        with suppress(FileNotFoundError):  # another mount has hidden it
-                            bind(handles[path], path)
+        # A view within another needs an overlay too. An ordinary user could not copy up root's folders
+        # between the two.
+        for folder in sorted(layers):
+            try:
+                _mount_overlay(folder, handles[folder], handles[layers[folder]])
+            except OSError, KeyError:
+                continue
             views.append(folder)
+            for path in sorted(mount_points & handles.keys()):  # an overlay shows only one file system
+                if path != folder and is_within(path, folder):
+                    with suppress(FileNotFoundError):  # another mount has hidden it
+                        bind(handles[path], path)
         _set_read_only("/", is_read_only=True)
-        for folder in overlays:
+        for folder in views:
             _set_read_only(folder, is_read_only=False, flags=0)
         real = [*writable, *({SHARED_MEMORY} - {*views})]
         mount_writable({path: handles[path] for path in real if path in handles})

@@ -19,7 +19,8 @@ from dscheck.common.redaction import redact
 from dscheck.common.text import escape_unprintable, remove_colours
 
 _READ_ONLY: Final = r"[Rr]ead-only file system|\bEROFS\b|attempt to write a readonly database"
-_BY_MOUNT: Final = re.compile(_READ_ONLY)
+_BY_MOUNT: Final = re.compile(rf"{_READ_ONLY}|[Vv]alue too large for defined data type")
+"""The last is an overlay's error for a file whose owner or group a user namespace lacks."""
 _BY_LANDLOCK: Final = re.compile(
     rf"{_READ_ONLY}|\bEACCES\b|file\.AccessDeniedException|[:(\]\"] ?Permission denied"
     r"|(open|mkdir|remove|rename) \S+( \S+)?: permission denied"

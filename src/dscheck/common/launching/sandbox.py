@@ -238,7 +238,8 @@ class Sandbox:
             return path != "/" and not any(is_within(path, other) for other in writable)
 
         tools = [environment[name] for name in _TOOL_FOLDERS if name in environment and name not in own]
-        for path in map(os.path.realpath, (self.project, os.getcwd(), home, *_TEMPORARY_FOLDERS, *tools)):
+        projects = filter(_suits_overlay, (self.project, os.getcwd()))
+        for path in map(os.path.realpath, (*projects, home, *_TEMPORARY_FOLDERS, *tools)):
             if path not in self._layers and is_private(path) and os.path.isdir(path):
                 self._layers[path] = f"{self._folder}/layers/{len(self._layers)}"
                 os.mkdir(self._layers[path])
@@ -266,12 +267,17 @@ class Sandbox:
 
     def list_changed_files(self) -> Iterator[str]:
         """Yield the files of the project of which the programs have their own versions, in an overlay."""
-        for view, layer in self._layers.items():
-            if is_within(self.project, view):
-                top = os.path.join(layer, "upper", os.path.relpath(self.project, view))
-                for parent, folders, names in os.walk(top):
-                    folders[:] = sorted(one for one in folders if one != "__pycache__" and one[0] != ".")
-                    yield from (os.path.relpath(f"{parent}/{name}", top) for name in sorted(names))
+        if self.project in self._layers:
+            upper = f"{self._layers[self.project]}/upper"
+            for parent, folders, names in os.walk(upper):
+                folders[:] = sorted(one for one in folders if one != "__pycache__" and one[0] != ".")
+                yield from (os.path.relpath(f"{parent}/{name}", upper) for name in sorted(names))
+
+
+def _suits_overlay(project: str) -> bool:
+    """Without root, an overlay can change only the files of one's own user and group."""
+    status = os.stat(project)
+    return os.geteuid() == 0 or (status.st_uid, status.st_gid) == (os.geteuid(), os.getegid())
 
 
 def capture_output(command: Sequence[str], seconds: float, user: struct_passwd | None = None) -> bytes:
