@@ -91,12 +91,11 @@ def generate_twins(seed: int, *, quick: bool) -> Iterator[Twin]:
 def _count(label: str, trials: Sequence[Trial]) -> list[object]:
     forbidden = Counter(trial.outcome for trial in trials if trial.buggy)
     allowed = Counter(trial.outcome for trial in trials if not trial.buggy)
-    warned = sum(one.outcome is Outcome.MISSED and "\n  warning " in one.reply.output for one in trials)
     return [
         label,
         forbidden[Outcome.FOUND],
         forbidden[Outcome.NO_VERDICT],
-        f"{forbidden[Outcome.MISSED]} ({warned} with a warning)" if warned else forbidden[Outcome.MISSED],
+        forbidden[Outcome.MISSED],
         allowed[Outcome.HOLDS],
         allowed[Outcome.NO_VERDICT],
         allowed[Outcome.FALSE_ALARM],

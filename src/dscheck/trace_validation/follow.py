@@ -24,7 +24,7 @@ from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.search.request import resolve_model
-from dscheck.common.account import check_strictness
+from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Progress, enforce_limits
@@ -82,6 +82,7 @@ def follow(
     truncated: bool = False,
     max_line: int | None = None,
     max_size: int | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     time: float | None = None,
@@ -116,7 +117,8 @@ def follow(
         max_line: The maximum length of a line, in bytes. The default is 1 GiB.
         max_size: The maximum decompressed size of a file, in bytes. The default is the larger of 1 GiB and
             100 times its size.
-        allow_vacuous: Whether a log fits even if it shows no step, or has fields that look misspelt.
+        accept: The names of the doubts despite which a log fits, as the report gives them.
+        allow_vacuous: Accept all doubts, even that the log shows no step.
         strict: Whether a log is undecided if a line or field of it was neither used nor explicitly ignored.
         time: The time limit in seconds.
         memory: The memory limit in bytes.
@@ -140,7 +142,7 @@ def follow(
 
         result = find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
         return _add_former_names(result, type(model), reference, None)
-    options = from_arguments(FollowOptions, locals())
+    options = from_arguments(FollowOptions, locals(), accept=parse_accepted(accept))
     _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
     function, read_options = _select_mapping(model, mapping, read_options)
@@ -164,7 +166,6 @@ def follow(
             read_options=read_options._replace(records=declared.records),
             mapping=function,
             properties=_select_properties(model, properties),
-            has_selected_properties=properties is not None,
             hidden=_expand_hidden(model, hidden),
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
             order_by="" if order_by == "none" else order_by,

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, Literal
 from dscheck.common.limits import Progress
 from dscheck.common.options import Option
 from dscheck.common.shared_options import (
+    ACCEPT,
     ALLOW_VACUOUS,
     DEPTH,
     FORMAT,
@@ -35,13 +36,14 @@ class FollowOptions:
             "Search for a run with these steps instead of checking a log. Separate the steps with ';', or "
             "with '...' to allow any steps in between.",
             metavar="STEPS",
-            disables=("Logs", "properties", "allow_vacuous", "strict", "max_steps"),
+            disables=("Logs", "properties", "accept", "allow_vacuous", "strict", "max_steps"),
         ),
     ] = None
     properties: Annotated[
         Collection[str] | None,
         PROPERTIES,
     ] = None
+    accept: Annotated[tuple[str, ...], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     mapping: Annotated[
@@ -139,12 +141,6 @@ class Request(FollowOptions):
     read_options: ReadOptions = field(default_factory=ReadOptions)
     mapping: Callable[..., Any] | None = None
     properties: Sequence[str] = ()
-    has_selected_properties: bool = False
-    """Whether the user has chosen `properties`. If so, none of them is advisory."""
-    failures: dict[str, bool] = field(default_factory=dict)
-    """For each property that has failed, True if it raised an exception. Each attempt adds to this dict."""
-    failed_advisory: Sequence[str] = ()
-    """The advisory properties that have failed in an earlier attempt, and were removed from `properties`."""
     hidden: Sequence[str] | None = None
     """None if the user has not said which steps are hidden."""
     complete_sends: bool = False

@@ -94,11 +94,6 @@ class Validation(Outcome):
     """`liberties` in one line. If the log fits, the account has this text among its assumptions."""
     coverage: Mapping[str, Mapping[str, bool]] = field(default_factory=dict)
     """For each `step`, `variable`, `message field` and `property`, by name: whether the log tested it."""
-    failed_advisory: tuple[str, ...] = ()
-    """The properties that have failed, but that the verdict does not cover.
-
-    A later revision of a catalogue model has added them, and a user's subclass need not satisfy them.
-    """
     runs: tuple[Validation, ...] = ()
     """With `each` or `separate`: the result of each recorded run.
 
@@ -119,7 +114,7 @@ class Validation(Outcome):
 
     def _list_doubts_and_warnings(self) -> list[Notice]:
         if self.verdict is Verdict.VIOLATED and not self.runs:  # what was left out does not affect it
-            return Account(warnings=self.account.warnings).list_notices()
+            return []
         return self.account.list_notices()
 
     def describe_run(self) -> str:
@@ -195,7 +190,7 @@ class Validation(Outcome):
         elif self.runs:  # the account covers the other runs too
             blocks += [evidence, account]
         else:
-            blocks += [evidence, Facts(self._describe_notices())]
+            blocks.append(evidence)
         return Report(self.headline, self.verdict, [*blocks, *_list_states(self.states)])
 
     def _list_reasons(self) -> Iterator[Fact]:
@@ -222,7 +217,7 @@ class Validation(Outcome):
                 yield Fact(label, f"{len(runs) - _PRINTED_RUNS:,} more; the JSON output lists them", role)
         # Add the reasons of the whole result, unless they were shown with the worst run.
         shown = (worst.describe_run(), *worst.reasons)
-        yield from (Fact.warning(reason) for reason in self.reasons if reason not in shown)
+        yield from (Fact("note", reason) for reason in self.reasons if reason not in shown)
 
     def _list_evidence(self) -> Iterator[Block]:
         if self.finding is not None:

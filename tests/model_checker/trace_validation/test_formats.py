@@ -78,7 +78,7 @@ def test_a_step_before_an_object_needs_no_mapping(run):
 def test_plain_lines_reach_only_a_mapping_that_reads_text(run):
     lines = ["starting", f"INFO enter {ENTER}", "INFO leave", f"INFO enter {ENTER}"]
     assert run(lines, mapping=read_words).events == 3
-    result = run(lines[:3], mapping=read_fields)
+    result = run(lines[:3], mapping=read_fields, accept="skipped-step:leave")
     assert (result.verdict, result.events) == (Verdict.HOLDS, 1)
     assert "2 lines (without a record)" in str(result)
 
@@ -88,12 +88,20 @@ def test_a_plain_line_that_names_a_step_is_not_dropped_in_silence(run):
         run([ENTER, "WARN enter client=c2"])
     assert run([ENTER, "WARN enter client=c2"], ignore_lines="WARN").verdict is Verdict.HOLDS
     result = run([ENTER, "press enter to go on"])
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert "line 2 names the step enter, but has no JSON" in str(result)
+    assert run([ENTER, "press enter to go on"], accept="skipped-step:enter")
+
+
+@pytest.mark.parametrize("each", [None, "client"])
+def test_a_log_is_not_refuted_after_a_step_that_was_left_out(run, each):
+    assert run([ENTER, "leave c1", ENTER], each=each).verdict is Verdict.UNDECIDED
+    assert run([ENTER, "leave c1", ENTER], each=each, accept="skipped-step:leave").verdict is Verdict.VIOLATED
+    assert run([ENTER, ENTER, "leave c1"], each=each).verdict is Verdict.VIOLATED
 
 
 def test_an_object_keeps_its_own_text(run):
-    assert run(["INFO leave", 'x {"text": "INFO enter"}'], mapping=read_words).verdict is Verdict.HOLDS
+    assert run(["INFO leave", 'x {"text": "INFO enter"}'], mapping=read_words, accept="skipped-step:leave")
 
 
 @pytest.mark.sampled(2)

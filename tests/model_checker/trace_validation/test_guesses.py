@@ -148,11 +148,11 @@ def test_counts_cover_the_whole_run_and_not_only_the_kept_steps():
     assert list_guesses(follow(Store, log)) == {"guessed_arguments": 200}
 
 
-def test_a_table_without_a_changed_entry_is_a_warning():
+def test_a_table_without_a_changed_entry_is_listed():
     log = [{"action": "put", "args": ["a", 1], "data": {"a": 1}}]
     assert follow(Store, log, strict=True)
     log.append({"action": "put", "args": ["b", 2], "data": {}})
-    assert "warning   at line 2, the table data lacks an entry" in str(follow(Store, log))
+    assert "an entry of data (changed in the model, but not logged at line 2)" in str(follow(Store, log))
     assert follow(Store, log, strict=True).verdict is UNDECIDED
 
 
@@ -323,12 +323,12 @@ def test_an_empty_list_of_sends_is_complete_too():
     assert follow(Channel, [announce()], complete_sends=True).verdict is VIOLATED
 
 
-def test_a_log_with_sends_of_their_own_may_end_before_them():
+def test_a_log_with_sends_of_their_own_is_undecided_if_it_ends_before_them():
     log = [{"action": "announce"}, {"sends": {"type": "Item", "dst": "m2"}}]
     result = follow(Channel, log, complete_sends=True)
-    assert result
+    assert result.verdict is UNDECIDED
     assert "the log ends before it shows 1 message" in str(result)
-    assert follow(Channel, log, complete_sends=True, strict=True).verdict is UNDECIDED
+    assert follow(Channel, log, complete_sends=True, accept="unshown-messages")
 
 
 # -- reasons

@@ -70,5 +70,5 @@ def test_a_failing_run_is_reported_once():
 @pytest.mark.slow
 def test_json_begins_with_the_common_header():
     data = follow(Lock, [ASK, ASK], hidden=()).to_json()
-    assert list(data)[:5] == ["schema", "dscheck", "verdict", "exit_code", "warnings"]
+    assert list(data)[:5] == ["schema", "dscheck", "verdict", "exit_code", "notices"]
     assert data["exit_code"] == 1

@@ -109,8 +109,9 @@ def test_a_time_stamp_that_goes_back_does_not_hide_the_others(epoch):
     first = hold("c1", 5, 4, stamp) + hold("c1", 10, 19, stamp)
     assert follow(Mutex, first, hold("c2", 13, 14, stamp)).verdict is UNDECIDED
     result = follow(Mutex, first, hold("c2", 23, 24, stamp))
-    assert result
+    assert [doubt.name for doubt in result.account.doubts] == ["time-order"]
     assert "the field ts goes back at log 1, line 2" in str(result)
+    assert follow(Mutex, first, hold("c2", 23, 24, stamp), accept="time-order")
 
 
 @pytest.mark.slow
@@ -147,11 +148,13 @@ def test_equal_time_stamps_allow_either_order(model, order_by):
     assert follow(model, first + second, order_by=order_by)
 
 
-def test_one_log_is_sorted_only_on_request():
+def test_one_log_must_fit_in_the_order_of_its_lines_and_of_its_times():
     log = hold("c1", 1, 9) + hold("c2", 3, 4)
     result = follow(Mutex, log)
-    assert result
+    assert result.verdict is UNDECIDED
     assert "the field ts goes back at line 3" in str(result)
+    assert follow(Mutex, log, order_by="none")
+    assert follow(Mutex, hold("c1", 5, 9) + hold("c2", 3, 4), strict=True), "it fits in both orders"
     assert follow(Mutex, log, order_by="ts").line == 3
     [state] = follow(Mutex, hold("c1", 5, 9) + hold("c2", 3, 4), order_by="ts", until=3).states
     assert (state["c1.inside"], state["c2.inside"]) == ("False", "True")
@@ -288,3 +291,17 @@ def test_runs_on_the_command_line(tmp_path):
     saved = json.loads((tmp_path / "out.json").read_text())
     assert [run["run"] for run in saved["runs"]] == ["txn=<b>x", "txn=y"]
     assert "<b>x" not in (tmp_path / "out.html").read_text()
+
+
+def test_logs_that_fit_only_together_are_undecided_even_in_the_order_of_their_times():
+    entering, leaving = ([event] for event in hold("c1", 1_800_000_001, 1_800_000_002))
+    result = follow(Mutex, entering, leaving)
+    assert (result.verdict, [doubt.name for doubt in result.account.doubts]) == (UNDECIDED, ["separate-runs"])
+    assert follow(Mutex, entering, leaving, order_by="ts")
+
+    class Continued(Mutex):
+        accepted_doubts = ("separate-runs", "never-enabled:enter")
+
+    accepted = follow(Continued, entering, leaving)
+    assert accepted
+    assert "never-enabled" not in str(accepted)

@@ -275,3 +275,28 @@ def test_all_short_logs_get_the_result_of_the_definition(hidden):
         outcome = refutation if result.verdict is Verdict.VIOLATED else "fits"
         assert outcome == find_outcome(log, hidden), log
         assert outcome in result.headline, log
+
+
+class Election(Model):
+    alive: set[str] = var(set())
+    leader: str = var("")
+
+    @action
+    def start(self):
+        self.alive |= {"a", "b"}
+
+    @action
+    def elect(self):
+        require(self.alive)
+        self.leader = next(iter(self.alive))
+
+
+@pytest.mark.slow
+def test_a_log_that_fits_with_another_order_of_a_set_is_not_refuted():
+    results = {
+        name: follow(Election, [{"action": "start"}, {"action": "elect", "leader": name}]) for name in "abc"
+    }
+    assert results.pop("c").verdict is Verdict.VIOLATED
+    [other] = [result for result in results.values() if not result]
+    assert other.verdict is Verdict.UNDECIDED
+    assert "another order of the set in test_violations.py, line" in str(other)

@@ -45,7 +45,7 @@ _outputs = Outputs(
 
 class _FollowCommand(ModelCommand):
     def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
-        """Count a mapping in the model's own file as a given `--mapping`, for the warnings on options.
+        """Count a mapping in the model's own file as a given `--mapping`, when unused options are listed.
 
         A mapping may declare hidden steps, so with one, the options on hidden steps may have an effect.
         """

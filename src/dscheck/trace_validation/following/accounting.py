@@ -15,19 +15,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
-from dscheck.checker.search.omissions import FAILED_ADVISORY
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
-from dscheck.trace_validation.inputs.time_fields import MAX_DESCENTS
 from dscheck.trace_validation.inputs.time_zones import advise_zone
 from dscheck.trace_validation.semantics.guesses import GuessKind, describe_guesses
 from dscheck.trace_validation.semantics.matching import abridge, describe
@@ -69,7 +67,7 @@ def list_uncovered(coverage: Coverage) -> list[Omission]:
     omissions = []
     for kind, parts in coverage.items():
         if names := [name for name, is_covered in parts.items() if not is_covered]:
-            omissions.append(replace(_build_omission(kind, names, _COVERAGE_REASONS[kind]), ignored=True))
+            omissions.append(_build_omission(kind, names, _COVERAGE_REASONS[kind], ignored=True))
     return omissions
 
 
@@ -78,10 +76,7 @@ def build_account(attempt: Attempt) -> Account:
     omissions = [
         count_omission(skipped_count, "record", "passed over by the mapping", ignored=True),
         *_list_unused_fields(attempt),
-        *(
-            Omission(name, 1, FAILED_ADVISORY, f"see the violation with --property {name}")
-            for name in request.failed_advisory
-        ),
+        *_list_omitted_entries(attempt),
         *list_uncovered(measure_coverage(attempt)),
         *find_revision_omissions(attempt.model),  # the properties that only a newer revision of it has
     ]
@@ -94,7 +89,8 @@ def build_account(attempt: Attempt) -> Account:
         exercised=tuple(checked) if attempt.furthest else (),
         assumptions=tuple(_list_assumptions(attempt, goal)),
         untested=tuple(_list_doubts(attempt, goal)),
-        warnings=(*(_list_warnings(attempt, goal) if goal else ()),),
+        accepted=request.accept,
+        declared=attempt.model.accepted_doubts,
         allow_vacuous=request.allow_vacuous,
         strict=request.strict,
     )
@@ -110,21 +106,40 @@ def describe_hidden(attempt: Attempt) -> str:
 def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
     if not attempt.interpreter.taken:
         remedy = "check that the mapping returns readings with an action or a received message"
-        yield Doubt("the log shows no step of the model", remedy, is_vacuity=True)
+        yield Doubt("the log shows no step of the model", remedy, name="no-step", is_vacuity=True)
+    yield from list_skipped_steps(attempt, attempt.request.until if len(attempt.logs) == 1 else None)
     # The order of the events is doubtful if the logs' time stamps have different units, or if it depends on
     # an unknown time zone. The zone does not matter if vector clocks give the order.
     if attempt.reader.unit_conflict:
         remedy = f"convert them, or ignore them with {format_option('order_by', 'none')}"
-        yield Doubt(attempt.reader.unit_conflict, remedy)
+        yield Doubt(attempt.reader.unit_conflict, remedy, name="time-units")
     has_clocks = attempt.search and attempt.search.has_clocks
     if not has_clocks and (conflict := attempt.reader.zones.find_conflict()):
-        yield Doubt(
-            conflict, f"{advise_zone()}, or ignore the times with {format_option('order_by', 'none')}"
-        )
+        remedy = f"{advise_zone()}, or ignore the times with {format_option('order_by', 'none')}"
+        yield Doubt(conflict, remedy, name="time-zones")
     has_guessed = goal and any(kind is GuessKind.GUESSED_ARGUMENTS for kind, _ in goal.state.guesses)
     if has_guessed and (name := _find_log_of_unnamed_node(attempt)):
         problem = f"{name} is named after a node, but no record names one, and arguments were guessed"
-        yield Doubt(problem, 'add the field "node" to the records')
+        yield Doubt(problem, 'add the field "node" to the records', name="unnamed-node")
+    # Unshown messages are expected if the option `until` has cut the log short.
+    if goal and goal.unshown and attempt.request.complete_sends and attempt.request.until is None:
+        count = plural(len(goal.unshown), "message")
+        yield Doubt(
+            f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}",
+            "check that the implementation sends it, and log until the end of the step",
+            name="unshown-messages",
+        )
+
+
+def list_skipped_steps(attempt: Attempt, last_line: int | None) -> Iterator[Doubt]:
+    """Yield a doubt for each step that a line names which was left out, up to `last_line` if there is one."""
+    option = format_option("ignore_lines", "REGEX")
+    remedy = f'log it as JSON, read record["text"] in a mapping, or skip such lines with {option}'
+    for log in attempt.logs:
+        for step, line in log.skipped_steps.items():
+            if last_line is None or line <= last_line:
+                problem = f"{log.name}, line {line:,} names the step {step}, but has no JSON and was left out"
+                yield Doubt(problem, remedy, name=name_doubt("skipped-step", step))
 
 
 def _find_log_of_unnamed_node(attempt: Attempt) -> str:
@@ -171,34 +186,17 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield describe_guesses(goal.state.guesses)
 
 
-def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
-    request, reader = attempt.request, attempt.reader
-    # Unshown messages are expected if the option `until` has cut the log short.
-    if request.complete_sends and goal.unshown and request.until is None:
-        count = plural(len(goal.unshown), "message")
-        yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
+def _list_omitted_entries(attempt: Attempt) -> Iterator[Omission]:
     for name, where in attempt.interpreter.comparison.omitted_entries.items():
-        yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
-    # `first_late_line` is for several logs, and `descents` for one.
-    if reader.first_late_line:
-        yield (
-            f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that "
-            f"log keep their order; to sort them, use {format_option('order_by', request.time_field)}"
-        )
-    descents, has_clocks = reader.descents, attempt.search and attempt.search.has_clocks
-    if descents and 0 < descents.count <= MAX_DESCENTS * reader.event_count and not has_clocks:
-        yield (
-            f"the field {descents.field} goes back at line {descents.first_line:,}, but the lines were taken "
-            f"in their order; to sort them, use {format_option('order_by', descents.field)}"
-        )
+        reason = f"changed in the model, but not logged at {where}"
+        remedy = "log the whole table"
+        yield Omission(f"an entry of {name}", 1, reason, remedy, name=name_doubt("unlogged-entry", name))
 
 
-def _build_omission(noun: str, names: Sequence[str], reason: str, remedy: str = "") -> Omission:
-    """Return an omission such as "steps abort, commit". With a remedy, it makes the verdict undecided."""
+def _build_omission(noun: str, names: Sequence[str], reason: str, **options: Any) -> Omission:
+    """Return an omission such as "steps abort, commit"."""
     nouns = noun if len(names) == 1 else f"{noun}s".replace("ys", "ies")  # as in "properties"
-    return Omission(
-        f"{nouns} {', '.join(names)}", len(names), reason, remedy, may_hide_violation=bool(remedy)
-    )
+    return Omission(f"{nouns} {', '.join(names)}", len(names), reason, **options)
 
 
 def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
@@ -213,22 +211,33 @@ def _list_unused_fields(attempt: Attempt) -> Iterator[Omission]:
             unused[field] = unused.get(field) or reason
     relevant = [field for field, reason in unused.items() if reason]
     for field in relevant[:_MAX_RELEVANT_FIELDS]:
-        yield _build_field_omission([field], unused[field], "rename it, or write a mapping")
+        yield _build_field_omission(
+            [field],
+            unused[field],
+            remedy="rename it, or write a mapping",
+            may_hide_violation=True,
+            name=name_doubt("unused-field", field),
+        )
     yield _build_field_omission(
-        relevant[_MAX_RELEVANT_FIELDS:], "not understood either", "rename them, or write a mapping"
+        relevant[_MAX_RELEVANT_FIELDS:],
+        "not understood either",
+        remedy="rename them, or write a mapping",
+        may_hide_violation=True,
+        name="more-unused-fields",
     )
-    others = _build_field_omission(
-        [field for field, reason in unused.items() if not reason], "not in the model"
+    yield _build_field_omission(
+        [field for field, reason in unused.items() if not reason],
+        "not in the model",
+        remedy="write a mapping, which decides what is read",
+        name="unknown-fields",
     )
-    # This remedy is added afterwards, because it must not make the verdict undecided.
-    yield replace(others, remedy="write a mapping, which decides what is read")
 
 
-def _build_field_omission(names: Sequence[str], reason: str, remedy: str = "") -> Omission:
+def _build_field_omission(names: Sequence[str], reason: str, **options: Any) -> Omission:
     listed = [abridge(name) for name in names[:_MAX_FIELDS]]
     if len(names) > _MAX_FIELDS:
         listed.append(f"and {len(names) - _MAX_FIELDS:,} more")
-    return replace(_build_omission("field", listed, reason, remedy), count=len(names))
+    return replace(_build_omission("field", listed, reason, **options), count=len(names))
 
 
 def _measure_variables(interpreter: Interpreter) -> dict[str, bool]:

@@ -118,9 +118,6 @@ class Attempt:
             if self.search is None or not is_user_error or getattr(error, "is_located", False):
                 raise
             raise locate_error(error, self.logs[0].name, self.search.where) from error
-        finally:
-            # All passes share this dict of the properties that have failed.
-            request.failures.update(self.interpreter.invariants.failures)
 
     def _poll(self) -> None:
         self._steps += 1

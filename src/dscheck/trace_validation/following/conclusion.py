@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import format_value
-from dscheck.checker.search.omissions import format_exceptions
 from dscheck.common.account import Account
 from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
@@ -60,7 +59,7 @@ def describe_interruption(model: Model, logs: Sequence[str], interrupt: Keyboard
 
 class Conclusion:
     def __init__(self, attempt: Attempt, extra_account: Account) -> None:
-        """`extra_account` has the doubts and warnings from other attempts on the same logs."""
+        """`extra_account` has the doubts from other attempts on the same logs."""
         self._extra_account = extra_account
         self._attempt, self._request, self._model = attempt, attempt.request, attempt.model
         names = [log.name for log in attempt.logs]
@@ -92,7 +91,6 @@ class Conclusion:
         account = self._build_account()
         verdict = account.verdict(complete=True)
         scope = "" if until is None else f" up to line {until:,}"
-        scope += format_exceptions(self._request.failed_advisory)
         headline = account.qualify(
             f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
         )
@@ -146,7 +144,7 @@ class Conclusion:
         # A step receives a message that is not in flight. The sender may be a node whose log is missing.
         if mismatch.stage is Stage.NO_MESSAGE and 1 < logs < nodes:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
-        reasons += self._extra_account.warnings
+        reasons += (doubt.reason for doubt in self._extra_account.untested)
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
         records = self._describe_last_records(dead_end.snapshot)
         result = replace(result, finding=finding, last_write=last_write, step_records=records)
@@ -219,7 +217,6 @@ class Conclusion:
             guesses_summary=describe_guesses(guesses),
             was_interrupted=self._attempt.was_interrupted,
             coverage=measure_coverage(self._attempt),
-            failed_advisory=tuple(self._request.failed_advisory),
         )
 
     def _locate(self, result: Validation, where: Location, record: Any) -> Validation:

@@ -3,10 +3,9 @@
 `follow_logs` is the entry point. Each of these layers may repeat the ones below it:
 
 1. `follow_logs` starts again if a record needs other parameters, as with `Start(nodes=5)`.
-2. `_follow_without_failed_advisory` starts again without an advisory property that has failed.
-3. `_follow_in_some_order` handles several files. It first tries the order of their time stamps. And if
+2. `_follow_in_some_order` handles several files. It first tries the order of their time stamps. And if
    `a.log` and `b.log` both have steps of s1, they may be separate runs, so it also follows each alone.
-4. `search_fully` searches for a behaviour, and returns an `Attempt`.
+3. `search_fully` searches for a behaviour, and returns an `Attempt`.
 
 `_conclude` then gives the verdict. "Does not fit" requires that no limit and no gap in the log can explain
 the mismatch; otherwise the result is undecided.
@@ -25,15 +24,15 @@ from dscheck.checker.notation.model import with_revision
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, raise_precision, with_precision
 from dscheck.checker.notation.revisions import list_missing_properties
 from dscheck.checker.rules.audits.surroundings import Surroundings
-from dscheck.checker.search.omissions import may_fail
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.trace_validation.following.accounting import describe_hidden
+from dscheck.trace_validation.following.accounting import describe_hidden, list_skipped_steps
 from dscheck.trace_validation.following.attempt import (
     Attempt,
+    describe_interrupt,
     find_unlogged_cause,
     find_violating_run,
     may_need_other_order,
@@ -42,7 +41,7 @@ from dscheck.trace_validation.following.attempt import (
 from dscheck.trace_validation.following.conclusion import Conclusion, describe_interruption
 from dscheck.trace_validation.inputs.events import Restart, locate_error
 from dscheck.trace_validation.inputs.logs import Source
-from dscheck.trace_validation.inputs.time_fields import SAMPLE_SIZE, find_time_field
+from dscheck.trace_validation.inputs.time_fields import MAX_DESCENTS, SAMPLE_SIZE, find_time_field
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
@@ -73,7 +72,7 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             if scans_first:
                 _scan(Attempt(model, request, budget))
             with Surroundings(model).undoing_on_restart():
-                result = _follow_without_failed_advisory(model, request, budget)
+                result = _follow_in_some_order(model, request, budget)
         except NeedsPrecision as error:
             model = with_precision(model, raise_precision(model.layout.precision, error))
             continue
@@ -111,29 +110,6 @@ def _scan(attempt: Attempt) -> None:
         for log in attempt.logs:
             for _ in attempt.reader.read(log, name_file=len(attempt.logs) > 1):
                 pass
-
-
-def _follow_without_failed_advisory(model: Model, request: Request, budget: Budget) -> Validation:
-    while True:
-        request = replace(request, failures={})
-        try:
-            result = _follow_in_some_order(model, request, budget)
-        except DscheckError:
-            if not (failed := _list_failed_advisory(model, request)):
-                raise
-        else:
-            # A result is true if the logs fit.
-            if result or result.was_interrupted or not (failed := _list_failed_advisory(model, request)):
-                return result
-        kept = [name for name in request.properties if name not in failed]
-        request = replace(request, properties=kept, failed_advisory=[*request.failed_advisory, *failed])
-
-
-def _list_failed_advisory(model: Model, request: Request) -> list[str]:
-    """Return the advisory properties that have failed. One that the user has selected is never advisory."""
-    if request.has_selected_properties:
-        return []
-    return [name for name, raised in request.failures.items() if may_fail(model, name, has_raised=raised)]
 
 
 def _follow_in_some_order(model: Model, request: Request, budget: Budget) -> Validation:
@@ -177,7 +153,9 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
     extra_account += _account_for_identity(attempt)
     conclusion, search = Conclusion(attempt, extra_account), attempt.search
     if search and search.goals:
-        return conclusion.describe_fit(search)
+        return Conclusion(attempt, extra_account + _account_for_descents(attempt, budget)).describe_fit(
+            search
+        )
     if attempt.stop:
         return conclusion.describe_undecided(attempt.stop, conclusion.advise())
     assert search is not None
@@ -187,6 +165,8 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
         return conclusion.describe_undecided(
             stop, [f"{format_option('max_hidden')} allows more", *conclusion.advise()]
         )
+    if skipped := _find_skipped_step(attempt, search.dead_end):
+        return conclusion.describe_undecided(f"{skipped.reason}, and it could explain this line", [])
     if absent := _find_absent_node(attempt, search.dead_end):
         stop = f"its vector clock counts events of {absent}, but the log has no step of that node"
         return conclusion.describe_undecided(stop, [f"add the log of {absent}"])
@@ -199,13 +179,31 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
     if may_need_other_order(attempt):
         ordered = replace(attempt.request, compares_order=True)
         return _conclude(search_fully(attempt.model, ordered, budget), extra_account, budget)
-    from dscheck.trace_validation.following.set_order import warn_of_set_order  # only a refutation needs it
+    from dscheck.trace_validation.following.set_order import find_open_set_order  # only a refutation needs it
 
-    if warnings := warn_of_set_order(attempt, budget):
-        conclusion = Conclusion(attempt, extra_account + Account(warnings=warnings))
+    try:
+        place = find_open_set_order(attempt, budget)
+    except KeyboardInterrupt as interrupt:
+        stop = f"{describe_interrupt(interrupt)}, before other orders of the model's sets were tried"
+        return replace(conclusion.describe_undecided(stop, []), was_interrupted=True)
+    if place:
+        stop = f"the log fits further with another order of the set in {place}, which Python leaves open"
+        advice = "write choose(...) for any member, or sorted(...) or min(...) for a fixed order"
+        return conclusion.describe_undecided(stop, [advice])
     if violating_run := find_violating_run(attempt, budget):
         return conclusion.describe_violating_run(search.dead_end, violating_run)
     return conclusion.describe_mismatch(search.dead_end)
+
+
+def _find_skipped_step(attempt: Attempt, dead_end: DeadEnd) -> Doubt | None:
+    """Return the open doubt about a line that was left out, and may be a step before the failing event."""
+    request, event = attempt.request, dead_end.event
+    if event is None or request.allow_vacuous:
+        return None
+    is_in_line_order = len(attempt.streams) == 1 and not request.order_by
+    doubts = list_skipped_steps(attempt, event.where.line if is_in_line_order else None)
+    accepted = (*request.accept, *attempt.model.accepted_doubts)
+    return next((doubt for doubt in doubts if doubt.name not in accepted), None)
 
 
 def _find_absent_node(attempt: Attempt, dead_end: DeadEnd) -> str:
@@ -232,7 +230,7 @@ def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> t
 
     If only the second search finds a run, either the clocks or the implementation are wrong. The returned
     account then has a doubt, which makes the result undecided. If no order fits, the violation does not
-    depend on the clocks, and the account has only a warning.
+    depend on the clocks.
     """
     field = _find_time_field(Attempt(model, request, budget))
     if not field:
@@ -241,14 +239,46 @@ def _search_in_likely_order(model: Model, request: Request, budget: Budget) -> t
     timed = search_fully(model, replace(request, follows_time=True), budget)
     if timed.fits or timed.was_interrupted:
         return timed, Account()
-    failure = Conclusion(timed, Account()).describe_obstacle()
+    return search_fully(model, request, budget), Account(untested=(_doubt_time_order(timed),))
+
+
+def _account_for_descents(attempt: Attempt, budget: Budget) -> Account:
+    """If the lines of a log fit although their time stamps go back, follow them sorted too."""
+    request, reader = attempt.request, attempt.reader
+    if attempt.stop or (attempt.search and attempt.search.has_clocks):
+        return Account()
+    if reader.first_late_line and request.follows_time:
+        field, place = request.time_field, str(reader.first_late_line)
+    elif reader.descents and 0 < reader.descents.count <= MAX_DESCENTS * reader.event_count:
+        field, place = reader.descents.field, f"line {reader.descents.first_line:,}"
+    else:
+        return Account()
+    descent = f"the field {field} goes back at {place}"
+    sorting = replace(request, order_by=field, time_field=field, follows_time=True, keep_run=False)
+    try:
+        timed = search_fully(attempt.model, sorting, budget)
+    except LogError as error:
+        remedy = f"to keep the order of the lines, use {format_option('order_by', 'none')}"
+        doubt = Doubt(f"{descent}, and the lines cannot be sorted by it: {error}", remedy, name="time-order")
+        return Account(untested=(doubt,))
+    if timed.was_interrupted:
+        raise KeyboardInterrupt(timed.stop)
+    if timed.fits:
+        return Account(
+            assumptions=(f"the events are in the order of their lines, or of {field} ({descent})",)
+        )
+    doubt = _doubt_time_order(timed)
+    return Account(untested=(replace(doubt, reason=f"{descent}, and {doubt.reason}"),))
+
+
+def _doubt_time_order(timed: Attempt) -> Doubt:
+    """Return the doubt that follows if no run was found in the order of the time stamps."""
+    field, failure = timed.request.time_field, Conclusion(timed, Account()).describe_obstacle()
     remedy = (
         f"if the clocks of the logs agree, use {format_option('order_by', field)}; "
         f"if they do not, {format_option('order_by', 'none')}"
     )
-    attempt = search_fully(model, request, budget)
-    doubt = Doubt(f"in the order of the field {field}, {failure}", remedy)
-    return attempt, Account(warnings=(doubt.reason,)) if attempt.is_refuted else Account(untested=(doubt,))
+    return Doubt(f"in the order of the field {field}, {failure}", remedy, name="time-order")
 
 
 def _find_time_field(attempt: Attempt) -> str:
@@ -298,8 +328,7 @@ def _conclude_for_possible_runs(
     They are also followed separately, and a verdict that depends on this question is not given:
 
     * If they are violated together, but none is alone, the result is undecided.
-    * If they fit together, but one does not alone, it is undecided too. But if they fit in the order of their
-      time stamps, that is evidence of one run, and there is only a warning.
+    * If they fit together, but one does not alone, it is undecided too.
     """
     # Reset what the joint attempt has chosen, and the options that concern only its own result.
     request = replace(
@@ -327,16 +356,14 @@ def _conclude_for_possible_runs(
         return replace(result, reasons=(*result.reasons, f"{observation}; {remedy}"))
     if failing := [name for name, verdict in verdicts.items() if verdict is not Verdict.HOLDS]:
         observation += f", and {failing[0]} does not fit alone"
-        if not attempt.request.follows_time:
-            remedy += f"; if they are one run, {format_option('order_by', 'none')}"
-            extra_account += Account(untested=(Doubt(observation, remedy),))
-        else:
-            extra_account += Account(warnings=(f"{observation}; {remedy}",))
+        order = attempt.request.time_field if attempt.request.follows_time else "none"
+        remedy += f"; if they are one run, {format_option('order_by', order)}"
+        extra_account += Account(untested=(Doubt(observation, remedy, name="separate-runs"),))
     return _conclude(attempt, extra_account, budget)
 
 
 def _follow_alone(model: Model, request: Request, budget: Budget) -> Verdict:
-    """Return whether one supposed run fits by itself, even if it tests little or has warnings."""
+    """Return whether one supposed run fits by itself, whatever its doubts."""
     try:
         result = follow_logs(model, replace(request, allow_vacuous=True, strict=False), budget)
     except DscheckError:  # the mapping may need what it remembered from another log; then this is no run

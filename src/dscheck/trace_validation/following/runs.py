@@ -18,8 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.search.omissions import format_exceptions
-from dscheck.common.account import Account, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
@@ -85,7 +84,7 @@ def _split_by_field(request: Request) -> tuple[dict[str, Request], Account]:
     field, account = request.each, Account()
     by_value: dict[str, dict[str, list[tuple[int, Any]]]] = {}  # by the field's value, and then by log
     shared: dict[str, list[tuple[int, Any]]] = {}  # by log, the records without the field, with their lines
-    line_counts = {}
+    wholes: dict[str, Excerpt] = {}
     for name, source in request.sources:
         log, shared[name] = open_log(name, source, request.read_options), []
         for line, record in log.read():
@@ -93,7 +92,8 @@ def _split_by_field(request: Request) -> tuple[dict[str, Request], Account]:
                 shared[name].append((line, record))
             else:
                 by_value.setdefault(str(value), {}).setdefault(name, []).append((line, record))
-        account, line_counts[name] = account + log.account, log.count_lines()
+        account += log.account
+        wholes[name] = Excerpt((), log.count_lines(), log.skipped_steps)
     if not by_value:
         known = {
             path: None
@@ -108,7 +108,9 @@ def _split_by_field(request: Request) -> tuple[dict[str, Request], Account]:
         merged = {
             name: sorted([*by_log.get(name, ()), *shared[name]], key=lambda pair: pair[0]) for name in shared
         }
-        sources = [(name, Excerpt(records, line_counts[name])) for name, records in merged.items() if records]
+        sources = [
+            (name, wholes[name]._replace(records=records)) for name, records in merged.items() if records
+        ]
         requests[f"{field}={value}"] = replace(request, sources=sources)
     return requests, account
 
@@ -131,8 +133,6 @@ def _combine_runs(
         for kind, parts in run.coverage.items():
             summed = coverage.setdefault(kind, {})
             summed |= {name: is_covered or summed.get(name, False) for name, is_covered in parts.items()}
-    # The reasons why a run proves too little do not matter beside a violation.
-    doubts = () if worst.verdict is Verdict.VIOLATED else worst.account.untested
     events = sum(run.events for run in runs)
     # `describe_guesses` takes counts by kind and by a detail, which the totals do not have.
     totals = {(GuessKind[name.upper()], ""): count for name, count in guess_counts.items() if count}
@@ -146,24 +146,22 @@ def _combine_runs(
             *(exercise for exercise in worst.account.exercised if exercise.unit != "event"),
         ),
         assumptions=_merge_assumptions(runs, guesses_summary),
-        untested=tuple(replace(doubt, reason=f"{worst.run}: {doubt.reason}") for doubt in doubts),
-        warnings=_limit([f"{run.run}: {text}" for run in runs for text in run.account.warnings]),
+        untested=_merge_doubts(runs),
+        accepted=worst.account.accepted,
+        declared=worst.account.declared,
         allow_vacuous=worst.account.allow_vacuous,
         strict=worst.account.strict,
     )
     verdict = account.verdict(complete=fitting == count)
     undecided = count - fitting - violated
-    failed_advisory = tuple(dict.fromkeys(name for run in runs for name in run.failed_advisory))
     if violated:
         verdict, failure = Verdict.VIOLATED, _describe_failures(runs, violated, worst.model)
         headline = f"{violated:,} of {plural(count, 'run')} {failure}"
     elif undecided:
         headline = f"{undecided:,} of {plural(count, 'run')} {'is' if undecided == 1 else 'are'} undecided"
     elif verdict is Verdict.HOLDS:
-        headline = (
-            f"all {count:,} runs fit {worst.model}" if count > 1 else f"the only run fits {worst.model}"
-        ) + format_exceptions(failed_advisory)
-        headline = account.qualify(headline)
+        subject = f"all {count:,} runs fit" if count > 1 else "the only run fits"
+        headline = account.qualify(f"{subject} {worst.model}")
     else:
         headline = f"the runs are undecided, because {account.obstacle}"
     reasons = []
@@ -182,7 +180,6 @@ def _combine_runs(
         liberties=dict(guess_counts),
         guesses_summary=guesses_summary,
         coverage=coverage,
-        failed_advisory=failed_advisory,
         was_interrupted=len(runs) < count or runs[-1].was_interrupted,
         run=None,
         runs=tuple(runs),
@@ -195,6 +192,16 @@ def _describe_failures(runs: Sequence[Validation], refuted: int, model: str) -> 
     if violating == refuted:
         return f"{violate} a property of {model}"
     return f"{do} not fit {model}" + (f", or {violate} a property" if violating else "")
+
+
+def _merge_doubts(runs: Sequence[Validation]) -> tuple[Doubt, ...]:
+    """Return the first doubt of each name. Those of a refuted run do not matter."""
+    by_name: dict[str, Doubt] = {}
+    for run in runs:
+        if run.verdict is not Verdict.VIOLATED:
+            for doubt in run.account.untested:
+                by_name.setdefault(doubt.name, replace(doubt, reason=f"{run.run}: {doubt.reason}"))
+    return tuple(by_name.values())
 
 
 def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:

@@ -21,13 +21,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from dscheck.common.account import Account
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.sources.records import ReadOptions, RecordReader
@@ -52,7 +51,8 @@ class Log(RecordReader):
 
     _keeps_plain_lines: bool | None = None
     """Whether the mapping gets the lines of text among JSON lines. It is decided at the first one."""
-    _warnings: tuple[str, ...] = ()
+    skipped_steps: Mapping[str, int] = {}
+    """For each step that is named in a line that was left out, the number of the first such line."""
 
     def is_saved_trace(self) -> bool:
         if not isinstance(self._source, Path):
@@ -145,7 +145,7 @@ class Log(RecordReader):
         """Return the record for a line without JSON, or None if the line is left out.
 
         Leaving out a step could change the verdict. So if the model has the step `enter(client)`, the line
-        `enter client=c1` is an error. `about to enter` may be mere prose, and gives a warning, once per log.
+        `enter client=c1` is an error. `about to enter` may be mere prose, so it is only a doubt.
         """
         if self._wants_plain_lines(line):
             return LineRecord({"text": line.strip()}, prefix=line.strip())
@@ -155,14 +155,9 @@ class Log(RecordReader):
                 problem = f"the line has the step {step} with an argument, but is not JSON"
                 fix = 'read record["text"] in a mapping, or skip such lines with {ignore_lines=REGEX}'
                 raise HistoryError(problem, line=number, fix=fix)
-            if not self._warnings:
-                place = f"{self.name}, line {number:,}"
-                self._warnings = (f"{place} names the step {step}, but has no JSON and was left out",)
+            if step not in self.skipped_steps:
+                self.skipped_steps = {**self.skipped_steps, step: number}
         return super()._read_plain_line(line, number)
-
-    @property
-    def account(self) -> Account:
-        return super().account + Account(warnings=self._warnings)
 
     def _wants_plain_lines(self, line: str) -> bool:
         if self._keeps_plain_lines is None:
@@ -178,12 +173,14 @@ class Excerpt(NamedTuple):
 
     records: Sequence[Record]
     line_count: int
+    skipped_steps: Mapping[str, int]
+    """Those of the whole log, since a line without a record may belong to any run."""
 
 
 class _ExcerptLog(Log):
     def __init__(self, name: str, excerpt: Excerpt, options: ReadOptions) -> None:
         super().__init__(name, (), options)
-        self._records, self._line_count = excerpt
+        self._records, self._line_count, self.skipped_steps = excerpt
 
     def read(self) -> Generator[Record]:
         yield from self._records

@@ -93,7 +93,7 @@ class LogComparison:
     ) -> None:
         """Count the entries that the log omits from a table, since they are not compared.
 
-        If an omitted entry no longer has its declared initial value, the table is noted for a warning.
+        If an omitted entry no longer has its declared initial value, the table is noted for the account.
         `table.cells` is empty for a computed Python property, which has no declared value.
         """
         count = len(actual) - len(logged)

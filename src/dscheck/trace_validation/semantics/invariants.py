@@ -52,8 +52,6 @@ class Invariants:
         self._of_states += monitor_instances(context.monitored)
         self._readers: defaultdict[Cell, set[int]] = defaultdict(set)
         """By variable or message class, the invariants that have read it, as indexes in `_of_states`."""
-        self.failures: dict[str, bool] = {}
-        """The names of the properties that failed in any attempted run; True for those that raised."""
 
     def check_start(self, delta: Cells) -> Instance | None:
         return self._check_state(range(len(self._of_states)), delta)
@@ -105,12 +103,9 @@ class Invariants:
             raise
         except Exception as error:
             self._stand_ins.check_error(instance, create_run, error)
-            self.failures[instance.name] = True
             raise
         if instance.kind not in MONITORED:
             self._stand_ins.check_outcome(instance, create_run)
-        if not holds:
-            self.failures.setdefault(instance.name, False)
         return holds
 
     def explain(self, instance: Instance, before: Cells | None, after: Cells) -> Finding:
