@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
@@ -14,7 +14,7 @@ from hypothesis.errors import Flaky
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.search.invocation import quote_word
-from dscheck.common.account import Account, check_strictness
+from dscheck.common.account import Account, check_strictness, parse_accepted
 from dscheck.common.errors import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.common.verdict import Verdict
@@ -34,6 +34,7 @@ def conforms(
     steps: int | None = None,
     cover: CoverKind = "transitions",
     budget: int | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
 ) -> None:
@@ -52,9 +53,9 @@ def conforms(
         def test_my_lock():
             conforms(LockModel, MyLock)
 
-    First come runs that cover the model: every action that it can reach, and then, as far as the budget goes,
-    every path through the code of its methods, and every transition (a step from a particular state). Random
-    runs follow. A pass prints what was covered.
+    First come runs that cover the model: every action that it can reach, every path through the code of its
+    methods, and, as far as the budget goes, every transition (a step from a particular state). Random runs
+    follow. A pass prints what was covered.
 
     Each run uses a new adapter, which has these methods:
 
@@ -76,21 +77,20 @@ def conforms(
     Args:
         model: A model instance, or a model class to use with its default parameters.
         adapter: The adapter's class, or a function that returns an adapter.
-        steps: The maximum number of steps in a run. A run is longer only if it needs more steps to reach
-            an action. The default is 20; if the model is too large to search 20 steps deep, the default
-            for runs that cover paths is 40.
+        steps: The maximum number of steps in a run, unless it needs more to reach an action. By default,
+            covering runs have no limit, and random runs have 20 steps.
         cover: What to cover: "actions", "paths" or "transitions". Each includes those before it.
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
-            `max_examples`, so 2,000. Runs that cover actions may exceed this default, and runs for
-            transitions stop once half of it is used.
-        allow_vacuous: Pass even if no step was taken, or nothing that was compared ever changed.
-        strict: Fail also if the summary of a pass would have a warning, or list something as left out.
+            `max_examples`, so 2,000, and ten times as much if that is likely to complete the cover.
+        accept: The names of the doubts despite which the test passes, as its error gives them.
+        allow_vacuous: Accept all doubts, even that no step was taken.
+        strict: Fail also if a transition was not taken, or a variable was compared only sometimes.
 
     Raises:
         AssertionError: If the implementation differs from the model. The message shows the shortest failing
             run that was found.
         DscheckError: If the adapter lacks a method, or returns a variable that the model does not have, or if
-            nothing was tested, or if `budget` left no run for an action that the model can reach.
+            there is a doubt, such as an action or a path that no run took.
     """
     __tracebackhide__ = True  # pytest would print this function's source with every failure
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
@@ -99,11 +99,11 @@ def conforms(
         kind=cover,
         budget=max(1, length * settings().max_examples) if budget is None else budget,
         is_budget_firm=budget is not None,
-        length=length,
-        is_length_firm=steps is not None,
+        length=None if steps is None else length,
+        depth_option="steps",
         depth=None if length else 0,  # with `steps=0`, not even the runs to actions may take a step
     )
-    strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
+    strictness = Account(accepted=parse_accepted(accept), allow_vacuous=allow_vacuous, strict=strict)
 
     def check(instance: Model) -> tuple[str, Conformance]:
         driver = PythonDriver(instance, adapter)

@@ -66,7 +66,7 @@ class Lock:
 
 @pytest.mark.slow
 def test_correct_implementation_conforms() -> None:
-    conforms(LockModel, Lock)
+    conforms(LockModel, Lock, steps=20)
 
 
 class KeepsHolder(Lock):

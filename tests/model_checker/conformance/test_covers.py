@@ -134,7 +134,7 @@ def test_action_beyond_the_length_of_runs_is_still_taken() -> None:
 
 
 @pytest.mark.slow
-def test_default_runs_are_longer_if_the_search_is_cut_early(monkeypatch) -> None:
+def test_default_runs_go_beyond_a_search_that_is_cut_early(monkeypatch) -> None:
     class Wide(Model):
         count: int = var(0)
         noise: int = var(0)
@@ -158,6 +158,61 @@ def test_default_runs_are_longer_if_the_search_is_cut_early(monkeypatch) -> None
     with pytest.raises(AssertionError, match="after 22 steps"):
         conforms(Wide, Saturating, budget=1_000)
     conforms(Wide, Saturating, budget=1_000, steps=20)
+
+
+class Grid(Model):
+    x: int = var(0)
+    y: int = var(0)
+
+    @action
+    def right(self) -> None:
+        require(self.x < 20)
+        self.x += 1
+
+    @action
+    def up(self) -> None:
+        require(self.y < 20)
+        self.y += 1
+
+
+class GridAdapter:
+    x = y = 0
+
+    def right(self) -> None:
+        self.x += 1
+
+    def up(self) -> None:
+        self.y += 1
+
+    def state(self) -> dict[str, int]:
+        return {"x": self.x, "y": self.y}
+
+
+@pytest.mark.slow
+def test_small_model_is_covered_at_any_depth() -> None:
+    class Stumbling(GridAdapter):
+        def up(self) -> None:
+            self.y += (self.x, self.y) != (7, 18)
+
+    assert "all 40 paths; all 840 transitions" in summarise(Grid, GridAdapter, strict=True)
+    with pytest.raises(AssertionError, match="after 26 steps"):
+        conforms(Grid, Stumbling)
+
+
+@pytest.mark.slow
+def test_missed_paths_are_a_doubt_unless_the_user_has_chosen_the_length() -> None:
+    class Long(BoundedCounter):
+        @bound
+        def is_small(self) -> bool:
+            return self.count < 300
+
+    assert "all 2 actions; all 301 paths" in summarise(Long, CounterAdapter)
+    with pytest.raises(DscheckError, match=r'(?s)paths \(beyond the budget.*accept=\["missed-paths"\]'):
+        conforms(Long, CounterAdapter, budget=100)
+    with pytest.raises(DscheckError, match="hidden in further paths"):
+        conforms(Counter, CounterAdapter)
+    assert "accepted" in summarise(Long, CounterAdapter, budget=100, accept="missed-paths")
+    assert "paths (more than 5 steps deep)" in summarise(Long, CounterAdapter, steps=5)
 
 
 @pytest.mark.slow
@@ -212,8 +267,8 @@ def test_pass_outside_pytest_prints_its_account(capsys) -> None:
 
 @pytest.mark.slow
 def test_default_budget_follows_the_settings_of_hypothesis() -> None:
-    summary = summarise(model_class("two_phase_commit"), TwoPhaseCommitAdapter)
-    assert f"beyond the budget of {10 * settings().max_examples:,} steps" in summary
+    summary = summarise(model_class("two_phase_commit")(nodes=4), TwoPhaseCommitAdapter)
+    assert f"transitions (beyond the budget of {10 * settings().max_examples:,} steps" in summary
 
 
 class TwoPhaseCommitAdapter:

@@ -244,9 +244,12 @@ def test_json_stands_for_a_value(value: object, same: object, different: object)
 
 
 @pytest.mark.slow
-def test_a_failure_at_the_exit_is_a_warning() -> None:
-    result = conform("import atexit; atexit.register(os._exit, 66)", "--strict")
-    assert result.exit_code == 3
+def test_a_failure_at_the_exit_is_a_violation() -> None:
+    result = conform(
+        "if 'atexit' not in dir(): import atexit; atexit.register(os._exit, 66); os.write(2, b'RACE')"
+    )
+    assert result.exit_code == 1
+    assert "RACE" in result.output.partition("standard error")[2].partition("repeat")[0]
     assert "exited with status 66 at the end of its input" in result.output
 
 

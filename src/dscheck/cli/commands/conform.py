@@ -30,6 +30,7 @@ from dscheck.cli.options.models import (
     name_as_typed,
     pop_model_params,
 )
+from dscheck.cli.options.programs import access_options
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
@@ -38,7 +39,7 @@ from dscheck.common import shared_options
 from dscheck.common.account import Account
 from dscheck.common.options import Option, from_arguments
 from dscheck.common.redaction import redact
-from dscheck.common.shared_options import ALLOW_VACUOUS, DEPTH, FAULT, SEED, STRICT, WALKS
+from dscheck.common.shared_options import ACCEPT, ALLOW_VACUOUS, DEPTH, FAULT, SEED, STRICT, WALKS
 from dscheck.testing.model_based.accounting import list_possible_faults
 from dscheck.testing.model_based.check import Compare, check_conformance
 from dscheck.testing.model_based.cover import CoverKind, CoverOptions
@@ -70,7 +71,7 @@ class ConformRequest:
         Option(
             "Runs",
             "integer",
-            "Steps of all covering runs together. Beyond it, the covered share is reported.",
+            "Steps of all covering runs together. Paths beyond it leave the verdict undecided.",
         ),
     ] = 20_000
     depth: Annotated[int | None, DEPTH.adapt(section="Runs", minimum=1)] = None
@@ -85,6 +86,7 @@ class ConformRequest:
             f"It is a step of the model, and one of: {', '.join(FAULTS)}.", section="Runs", choices=FAULTS
         ),
     ] = ()
+    accept: Annotated[tuple[str, ...], ACCEPT.adapt(section="Runs")] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS.adapt(section="Runs")] = False
     strict: Annotated[bool, STRICT.adapt(section="Runs")] = False
     allows: Annotated[
@@ -134,6 +136,7 @@ class ConformCommand(ModelCommand):
 @model_arguments("Runs")
 @request_options(ConformRequest, seed={"show_default": False})
 @_outputs
+@access_options
 @click.pass_context
 def conform(ctx: click.Context, /, **options: Any) -> None:
     """Test a program with runs that cover MODEL (model-based testing).
@@ -163,7 +166,7 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
     # Files that the program names count as inputs, which an output must not overwrite.
     output_files = _outputs.pop_files(options, inputs=[Path(word) for word in program if isfile(word)])
     cover = CoverOptions(kind=request.cover, budget=request.budget, depth=request.depth)
-    strictness = Account(allow_vacuous=request.allow_vacuous, strict=request.strict)
+    strictness = Account(accepted=request.accept, allow_vacuous=request.allow_vacuous, strict=request.strict)
 
     def check(instance: Model) -> Conformance:
         if itf is not None:  # no implementation is compared, so the runs themselves must be Python's

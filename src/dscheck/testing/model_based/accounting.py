@@ -4,7 +4,7 @@
     left out  the guards of release (the adapter never said whether it allows them)
     checked   101 runs; 2,004 steps; 6,012 comparisons
 
-Most omissions are only listed. An action that is reachable but was not taken makes the verdict undecided.
+An action or a path that may be reachable but was not taken is a doubt. The other omissions are only listed.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from dscheck.checker.notation.properties import LIVENESS
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
-from dscheck.testing.model_based.cover import COVER_KINDS, Cover
+from dscheck.testing.model_based.cover import Cover
 from dscheck.testing.model_based.driver import SENT, Comparison
 from dscheck.testing.model_based.walker import FAULTS, ModelWalker
 
@@ -59,15 +59,20 @@ def measure_shares(walker: ModelWalker, cover: Cover) -> tuple[Share, ...]:
 
 def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
     depth = cover.options.depth
-    omissions = (*_find_missed_actions(walker, cover), *_find_missed_share(walker, cover))
+    omissions = (
+        *_find_missed_actions(walker, cover),
+        *_find_missed_paths(cover),
+        *_find_missed_transitions(cover),
+    )
     return Account(
         left_out=(*omissions, *_find_unused_parts(walker)),
         assumptions=() if depth is None else (f"runs of at most {plural(depth, 'step')}",),
+        declared=walker.model.accepted_doubts,
     )
 
 
 def _find_missed_actions(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
-    """Yield the actions that no run took. One that is known to be reachable makes the verdict undecided."""
+    """Yield the actions that no run took."""
     options, search = cover.options, cover.search
     # A run needs the steps to the witness of the action's nearest path, and one more for the action.
     for name, call in cover.actions.items():
@@ -76,38 +81,68 @@ def _find_missed_actions(walker: ModelWalker, cover: Cover) -> Iterator[Omission
             remedy = _advise_more_budget()
             # `options.depth` is a firm limit, so a larger budget would not help.
             if options.depth is not None and length > options.depth:
-                remedy = f"raise {format_option('depth' if options.length is None else 'steps')} to {length}"
+                remedy = f"raise {format_option(options.depth_option)} to {length}"
             reason = f"the model reaches it in {plural(length, 'step')}, but no run took it"
-            yield Omission(name, 1, reason, remedy, may_hide_violation=True)
+            yield _doubt_action(name, reason, remedy)
     if unseen := [name for name in walker.methods if name not in {*cover.actions, *cover.taken_actions}]:
         if search.is_exhaustive:
             yield Omission(_join(unseen), len(unseen), "never enabled in the model", ignored=True)
         else:
-            yield Omission(
-                _join(unseen), len(unseen), "not reached before the search was cut", _advise_more_budget()
-            )
+            for name in unseen:
+                yield _doubt_action(name, "not reached before the search was cut", _advise_more_budget())
 
 
-def _find_missed_share(walker: ModelWalker, cover: Cover) -> Iterator[Omission]:
-    options = cover.options
-    share = measure_shares(walker, cover)[COVER_KINDS.index(options.kind)]
+def _doubt_action(name: str, reason: str, remedy: str) -> Omission:
+    return Omission(name, 1, reason, remedy, may_hide_violation=True, name=name_doubt("missed-action", name))
+
+
+def _find_missed_paths(cover: Cover) -> Iterator[Omission]:
+    options, search = cover.options, cover.search
     if options.kind == "actions":
         return
-    if missed := share.total - share.covered:
-        reason, remedy = f"beyond the budget of {plural(cover.budget, 'step')}", _advise_more_budget()
+    missed = [call for call in cover.paths if call not in cover.taken_paths]
+    wanted = sum(cover.is_within_length(call) for call in missed)
+    if deeper := len(missed) - wanted:
+        yield Omission(plural(deeper, "path"), deeper, _describe_length(cover), ignored=True)
+    advice = f"ask for less with {format_option('cover', 'actions')}"
+    if not search.has_all_paths:
+        what, reason = "further paths", "the search still found new ones when it was cut"
+        remedy = (
+            f"give the model a @bound, limit the runs with {format_option(options.depth_option)}, or {advice}"
+        )
+    elif wanted:
+        what, reason = plural(wanted, "path"), _describe_budget(cover)
+        remedy = f"{_advise_more_budget()}, use a smaller model, or {advice}"
+    else:
+        return
+    yield Omission(what, max(1, wanted), reason, remedy, may_hide_violation=True, name="missed-paths")
+
+
+def _find_missed_transitions(cover: Cover) -> Iterator[Omission]:
+    options, report = cover.options, cover.search.first.report
+    if options.kind == "transitions" and (missed := report.transitions - len(cover.taken_transitions)) > 0:
+        what = plural(missed, "transition")
         # If budget was left, the cause is `options.length`, the limit on the steps of one run.
         if not cover.is_out_of_budget and options.length is not None:
-            reason = f"more than {plural(options.length, 'step')} deep"
-            remedy = f"raise {format_option('steps')}"
-        yield Omission(plural(missed, share.kind.removesuffix("s")), missed, reason, remedy)
-    if not share.is_total_exact:
-        report = cover.search.first.report
+            yield Omission(what, missed, _describe_length(cover), ignored=True)
+        else:
+            yield Omission(
+                what, missed, _describe_budget(cover), _advise_more_budget(), name="missed-transitions"
+            )
+    if options.kind != "actions" and not cover.search.is_complete:
         reason = f"the search was cut at {plural(report.states, 'state')} and depth {report.depth}"
         if error := cover.search.first.error:
             reason += f", where {error}"
-        yield Omission(
-            "the rest of the state space", 1, reason, f"{_advise_more_budget()}, or use a smaller model"
-        )
+        remedy = f"{_advise_more_budget()}, or use a smaller model"
+        yield Omission("the rest of the state space", 1, reason, remedy, name="unsearched-states")
+
+
+def _describe_length(cover: Cover) -> str:
+    return f"more than {plural(cover.options.length or 0, 'step')} deep"
+
+
+def _describe_budget(cover: Cover) -> str:
+    return f"beyond the budget of {plural(cover.budget, 'step')}"
 
 
 def _find_unused_parts(walker: ModelWalker) -> Iterator[Omission]:
@@ -151,7 +186,12 @@ def account_for_comparison(comparison: Comparison) -> Account:
         is_doubt = comparison.driver.may_drop_variables
         left_out.append(
             Omission(
-                _join(sometimes_missing), len(sometimes_missing), reason, remedy, may_hide_violation=is_doubt
+                _join(sometimes_missing),
+                len(sometimes_missing),
+                reason,
+                remedy,
+                may_hide_violation=is_doubt,
+                name="missing-variables",
             )
         )
     if not comparison.driver.guards:
@@ -172,17 +212,19 @@ def _find_untested(comparison: Comparison) -> Iterator[Doubt]:
         yield Doubt(
             "no step was taken",
             "no action of the model is enabled at the start, or no step is allowed",
+            name="no-step",
             is_vacuity=True,
         )
     elif not comparison.counts["comparison"]:
         yield Doubt(
             "nothing was compared",
             "let the adapter's state have some of the model's variables",
+            name="nothing-compared",
             is_vacuity=True,
         )
     elif not comparison.has_seen_change:
         remedy = "let the adapter's state have variables that the model's steps change"
-        yield Doubt("nothing that was compared ever changed", remedy, is_vacuity=True)
+        yield Doubt("nothing that was compared ever changed", remedy, name="nothing-changed", is_vacuity=True)
 
 
 def _advise_more_budget() -> str:

@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.account import Account
 from dscheck.common.formatting import plural
@@ -21,8 +20,8 @@ from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.testing.model_based.accounting import account_for_comparison, account_for_cover, measure_shares
 from dscheck.testing.model_based.cover import DEFAULT_LENGTH, Cover, CoverOptions
-from dscheck.testing.model_based.driver import HANGS, Comparison, Driver, Mismatch, ProtocolError
-from dscheck.testing.model_based.result import Conformance
+from dscheck.testing.model_based.driver import HANGS, Comparison, Driver, DriverError, Mismatch, ProtocolError
+from dscheck.testing.model_based.result import Conformance, build_result
 from dscheck.testing.model_based.walker import ModelWalker, Walk
 
 Compare = Callable[[Walk], Mismatch | None]
@@ -38,7 +37,7 @@ def check_conformance(
 
     Args:
         search: Generates the random runs: with Hypothesis in `conforms`, or from a seed in the command.
-        strictness: An account without entries, which carries the options `--strict` and `--allow-vacuous`.
+        strictness: An account without entries, which carries `--strict` and the accepted doubts.
 
     Raises:
         NeedsPrecision: If the caller must repeat the test with a more precise model.
@@ -65,24 +64,22 @@ def check_conformance(
         _audit_walk(comparison, mismatch.walk)
         return _report_mismatch(comparison, mismatch)
 
-    account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
     walker.system.audit_precision((), walker.paths.run_count, Budget(Limits()))
-    account += Account(assumptions=tuple(walker.system.list_assumptions()), warnings=tuple(driver.finish()))
+    try:
+        driver.finish()
+    except DriverError as error:
+        headline = f"{driver.name} failed after {plural(comparison.counts['run'], 'run')} of {walker.model}"
+        return build_result(walker.model, Verdict.VIOLATED, headline, reasons=error.details)
+
+    account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
+    account += walker.system.build_audit_account()
     verdict, model = account.verdict(complete=True), walker.model
     headline = account.qualify(
         f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
     )
     if verdict is not Verdict.HOLDS:
         headline = f"whether {driver.name} conforms to {model} is undecided: {account.obstacle}"
-    return Conformance(
-        verdict=verdict,
-        headline=headline,
-        model=type(model).__name__,
-        params=model.params,
-        former_names=find_former_names(type(model)),
-        shares=measure_shares(walker, cover),
-        account=account,
-    )
+    return build_result(model, verdict, headline, shares=measure_shares(walker, cover), account=account)
 
 
 def _shorten(comparison: Comparison, mismatch: Mismatch, search: RandomSearch) -> Mismatch:
@@ -109,16 +106,9 @@ def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
     """
     model, count = comparison.walker.model, plural(len(mismatch.walk.calls), "step")
     headline = f"{comparison.driver.name} {mismatch.kind} {model} after {count}"
-    return Conformance(
-        verdict=Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED,
-        headline=headline,
-        model=type(model).__name__,
-        params=model.params,
-        former_names=find_former_names(type(model)),
-        trace=comparison.walker.build_trace(mismatch.walk),
-        reasons=tuple(mismatch.details),
-        account=Account(),
-    )
+    verdict = Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED
+    trace = comparison.walker.build_trace(mismatch.walk)
+    return build_result(model, verdict, headline, trace=trace, reasons=tuple(mismatch.details))
 
 
 def _audit_walk(comparison: Comparison, walk: Walk) -> None:

@@ -33,6 +33,7 @@ COVER_KINDS: Final = get_args(CoverKind)
 DEFAULT_LENGTH: Final = 20
 RESET_STEPS: Final = 3
 """What the start of a run costs, in steps of the budget."""
+_STRETCH: Final = 10
 _MIN_STATES: Final = 20_000
 _STATES_PER_STEP: Final = 10
 """The search may store this many states for each step of the budget, but at least `_MIN_STATES`."""
@@ -48,17 +49,15 @@ class CoverOptions:
     is_budget_firm: bool = True
     """False if the budget is only a default, which the user did not give.
 
-    Runs for actions may then exceed the budget, and runs for transitions stop at half of it.
+    Runs for actions may then exceed it. Paths and transitions get `_STRETCH` times as many steps if there are
+    no more of them than the budget has steps. Otherwise, runs for transitions stop at half of it.
     """
     depth: int | None = None
     """No run is longer, and nothing deeper is searched."""
     length: int | None = None
     """No run is longer, unless it needs more steps to reach an action."""
-    is_length_firm: bool = True
-    """False if the length is only a default.
-
-    Runs to paths may then be twice as long, if the first search is cut before depth `length`.
-    """
+    depth_option: str = "depth"
+    """The option with which the user limits the runs, for advice."""
     guards: Collection[Guard] = ()
     """The kinds of guard that the adapter can check. The paths that these disable are to be covered too."""
 
@@ -96,6 +95,9 @@ class Cover:
         self._visited: set[StateKey] = set()
         limits = [limit for limit in (options.depth, options.length) if limit is not None]
         self.max_length = min(limits, default=None)
+
+    def is_within_length(self, path: Call) -> bool:
+        return self.max_length is None or self.search.witnesses[path].depth < self.max_length
 
     def add(self, walk: Walk) -> None:
         """Count what a run covers. Steps beyond a @bound of the model or the depth limit are not counted."""
@@ -136,6 +138,10 @@ class Cover:
         self.is_out_of_budget |= not fits
         return fits
 
+    def _may_stretch(self, count: int, *, is_exact: bool) -> bool:
+        """Return whether the default budget is raised to cover all of `count` items."""
+        return not self.options.is_budget_firm and is_exact and count <= self.options.budget
+
     # -- the starts of runs
 
     def _walk_to_actions(self) -> Iterator[Walk]:
@@ -156,13 +162,10 @@ class Cover:
     def _walk_to_paths(self) -> Iterator[Walk]:
         """Yield a walk to each uncovered path. Methods take turns, so that none can use up the budget."""
         by_method: dict[tuple[str, bool], list[Call]] = {}
-        limit = self.max_length
-        if limit and not self.options.is_length_firm and self.search.first.report.depth < limit:
-            # The later searches do not find shortest walks, so a path that is within the limit may have a
-            # witness beyond it. The factor is a heuristic.
-            limit *= 2
+        if self._may_stretch(len(self.paths), is_exact=self.search.has_all_paths):
+            self.budget = self.options.budget * _STRETCH
         for call in self.paths:
-            if limit is None or self.search.witnesses[call].depth < limit:
+            if self.is_within_length(call):
                 by_method.setdefault((call.name, call.is_enabled), []).append(call)
         for calls in by_method.values():
             Random(0).shuffle(calls)
@@ -172,9 +175,11 @@ class Cover:
 
     def _walk_to_transitions(self) -> Iterator[Walk]:
         """Yield a walk to each uncovered transition. If the budget is too small, sample from all depths."""
-        if not self.options.is_budget_firm:
-            self.budget = max(self.spent, self.budget // 2)
         search, limit = self.search.first, self.max_length
+        if self._may_stretch(search.report.transitions, is_exact=self.search.is_complete):
+            self.budget = self.options.budget * _STRETCH
+        elif not self.options.is_budget_firm:
+            self.budget = max(self.spent, self.options.budget // 2)
         # The search numbers its states by depth. Unless shuffled, a small budget covers only shallow ones.
         indices = [index for index in range(search.size) if limit is None or search.get_depth(index) < limit]
         if search.report.transitions > self.budget:
@@ -190,7 +195,8 @@ class Cover:
     def _continue_and_charge(self, walk: Walk) -> Walk:
         self.add(walk)
         self.spent += RESET_STEPS
-        length = DEFAULT_LENGTH if self.max_length is None else self.max_length
+        # The way to a deep state is costly, so a run may go on from there for as many steps again.
+        length = max(DEFAULT_LENGTH, 2 * len(walk.calls)) if self.max_length is None else self.max_length
         length = min(length, self.budget - self.spent)
         while calls := self._find_nearest(walk.states[-1], length - len(walk.calls)):
             start = len(walk.calls)

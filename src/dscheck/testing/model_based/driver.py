@@ -88,9 +88,8 @@ class Driver(ABC):
     def format(self, value: Any) -> str:
         """Format a value of the model or the adapter as the adapter would write it."""
 
-    def finish(self) -> tuple[str, ...]:
-        """End a test in which all runs passed, and return its warnings."""
-        return ()
+    def finish(self) -> None:  # noqa: B027 - most drivers have nothing to end
+        """End a test in which all runs passed."""
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,6 @@ import re
 from pathlib import Path
 from typing import Final
 
-from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.itf import render_itf
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.errors import DscheckError
@@ -18,7 +17,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.verdict import Verdict
 from dscheck.testing.model_based.accounting import account_for_cover, measure_shares
 from dscheck.testing.model_based.cover import Cover, CoverOptions
-from dscheck.testing.model_based.result import Conformance
+from dscheck.testing.model_based.result import Conformance, build_result
 from dscheck.testing.model_based.walker import ModelWalker
 
 RUN_FILE: Final = re.compile(r"run-\d+\.itf\.json")
@@ -27,7 +26,7 @@ RUN_FILE: Final = re.compile(r"run-\d+\.itf\.json")
 def export_runs(walker: ModelWalker, options: CoverOptions, folder: Path, strictness: Account) -> Conformance:
     """Write a file for each run, in place of the folder's earlier ones. No implementation is tested.
 
-    `strictness` is an account with only the options `strict` and `allow_vacuous`.
+    `strictness` is an account with only `strict` and the accepted doubts.
     """
     model, cover = walker.model, Cover(walker, options)
     walks = list(cover.generate_runs())
@@ -44,17 +43,13 @@ def export_runs(walker: ModelWalker, options: CoverOptions, folder: Path, strict
     except OSError as error:
         raise DscheckError(f"cannot write {error.filename or folder}: {error.strerror}") from error
 
-    doubts = () if walks else (Doubt("there is no run", "no action of the model is enabled at the start"),)
-    account = account_for_cover(walker, cover) + Account(untested=doubts) + strictness
+    account = account_for_cover(walker, cover) + strictness
+    if not walks:
+        doubt = Doubt("there is no run", "no action of the model is enabled at the start", name="no-step")
+        account += Account(untested=(doubt,))
     steps = sum(len(walk.calls) for walk in walks)
     verdict = (account + Account(exercised=(Exercise("step", steps),))).verdict(complete=True)
     headline = f"wrote {plural(len(walks), 'run')} of {model} with {plural(steps, 'step')} to {folder}"
-    return Conformance(
-        verdict=verdict,
-        headline=headline if verdict is Verdict.HOLDS else f"{headline}, but {account.obstacle}",
-        model=type(model).__name__,
-        params=model.params,
-        former_names=find_former_names(type(model)),
-        shares=measure_shares(walker, cover),
-        account=account,
-    )
+    if verdict is not Verdict.HOLDS:
+        headline += f", but {account.obstacle}"
+    return build_result(model, verdict, headline, shares=measure_shares(walker, cover), account=account)

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
@@ -29,6 +30,7 @@ from dscheck.testing.model_based.walker import Call, Guard, ModelWalker, StateKe
 
 _MAX_WIDTH: Final = 300
 _MAX_NESTING: Final = 100
+_EARLIER_LINES: Final = 40
 _EXPECTED: Final = {
     "reset": "{}",
     "step": '{} or {"error": "why the step was refused"}',
@@ -55,35 +57,43 @@ class ProgramDriver(Driver):
         self._walker, self._command, self._timeout = walker, command, timeout
         self._process: LineProcess | None = None
         self._has_stepped = False
+        self._earlier_stderr: deque[str] = deque(maxlen=_EARLIER_LINES)
+        """The end of the standard error of the earlier runs, in which a race detector may have reported."""
 
     def close(self, *, wait: bool = True) -> None:
         process, self._process = self._process, None
         if process is not None:
             process.close(wait=wait)
 
-    def finish(self) -> tuple[str, ...]:
-        """End the process, and warn of a failing exit status, by which race detectors report."""
-        failure = self._process.end_input() if self._process else ""
-        self.close(wait=False)
-        return (f"{self.name} {failure} at the end of its input",) if failure else ()
+    def finish(self) -> None:
+        """End the process. A failing exit status is a finding, since race detectors report by it."""
+        if (process := self._process) is None:
+            return
+        try:
+            if failure := process.end_input():
+                stderr = _quote_stderr([*self._earlier_stderr, *process.read_stderr()])
+                raise DriverError(CRASHED, f"{self.name} {failure} at the end of its input", *stderr)
+        finally:
+            self.close(wait=False)
 
     @contextmanager
     def open_run(self, start: StateKey) -> Iterator[None]:
         """Reset the implementation to the state `start`. Add its standard error to any error of the run."""
         process = self._process = self._process or LineProcess(self._command)
+        self._earlier_stderr += process.read_stderr()
         process.forget_stderr()
         try:
             self._request("reset", state=to_json(self._walker.decode_variables(start)))
             yield
         except DriverError as error:
-            details = [*error.details, *_quote_stderr(process)]
+            details = [*error.details, *_quote_stderr(process.read_stderr())]
             if error.kind != DIFFERS:  # the process has crashed or hangs, so the next run needs a new one
                 self.close(wait=False)
             if error.kind == CRASHED and not self._has_stepped:  # the adapter does not even start
                 raise ProtocolError(*details) from None
             raise DriverError(error.kind, *details) from None
         except ProtocolError as error:
-            raise ProtocolError(*error.format_lines(), *_quote_stderr(process)) from None
+            raise ProtocolError(*error.format_lines(), *_quote_stderr(process.read_stderr())) from None
 
     def step(self, call: Call) -> None:
         self._has_stepped = True
@@ -173,6 +183,6 @@ def _check_nesting(data: Any, allowed: int) -> None:
             _check_nesting(part, allowed - 1)
 
 
-def _quote_stderr(process: LineProcess) -> list[str]:
-    lines = [f"  {shorten(line, _MAX_WIDTH)}" for line in process.read_stderr()]
+def _quote_stderr(stderr: Sequence[str]) -> list[str]:
+    lines = [f"  {shorten(line, _MAX_WIDTH)}" for line in stderr]
     return ["its standard error ends with:", *lines] if lines else []

@@ -7,6 +7,8 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from dscheck._compat.reported_names import to_plain_json
+from dscheck.checker.notation.model import Model
+from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.checker.traces.trace import Trace
@@ -36,7 +38,7 @@ class Conformance(Outcome):
     lists them for programs that know the old names."""
     trace: Trace | None = None
     reasons: tuple[str, ...] = ()
-    """What went wrong at the end of the trace. Indented lines quote the adapter's standard error."""
+    """What went wrong at the end of the trace, or of the test. Indented lines quote standard error."""
     shares: tuple[Share, ...] = ()
     account: Account = field(default_factory=Account)
     repeat: str = ""
@@ -54,7 +56,7 @@ class Conformance(Outcome):
             fallback=[reasons, Preformatted(steps)],
         )
         facts += [*self.account.describe(), *self._describe_notices()]
-        if self.trace is not None and self.repeat:
+        if self.reasons and self.repeat:
             facts.append(Fact("repeat", self.repeat))
         return Report(self.headline, self.verdict, [evidence, Facts(facts)])
 
@@ -73,3 +75,14 @@ class Conformance(Outcome):
 
     def to_html(self) -> str:
         return render_trace_page(self.report(), self.trace)
+
+
+def build_result(model: Model, verdict: Verdict, headline: str, **fields: Any) -> Conformance:
+    return Conformance(
+        verdict=verdict,
+        headline=headline,
+        model=type(model).__name__,
+        params=model.params,
+        former_names=find_former_names(type(model)),
+        **fields,
+    )

@@ -27,14 +27,18 @@ from dscheck.testing.model_based.walker import Call, ModelWalker, StateKey, Walk
 if TYPE_CHECKING:
     from dscheck._engine import Report
 
-MAX_DEPTH: Final = 200
+_MAX_DEPTH: Final = 1_000
 """Without a depth limit, a search is cut here: the values of an unbounded model may grow with each step."""
+_LEAST_DEPTH: Final = 200
+"""With a shorter limit on the length of runs, the search still goes this deep, to find all actions."""
 _FIRST_PAUSE: Final = 200
 """After this many states, the engine first pauses so that the number of method runs can be checked."""
 _STATES_PER_METHOD_RUN: Final = 8
 """Running a method in Python is slow, so a search may make only one method run for this many states."""
 _ROUNDS: Final = 8
-"""If the first search is cut, at most this many smaller ones follow. Each has its limits divided by this."""
+"""If the first search is cut, at most this many smaller ones follow. Each has its states divided by this."""
+_LAST_LEVELS: Final = 3
+_ROUND_DEPTH: Final = 25
 _STARTS_PER_ROUND: Final = 8
 """The most walks from which one of those searches starts."""
 
@@ -102,6 +106,11 @@ class Round:
         """Return the length of `walk_to`, or more if the starts differ in length."""
         return self._start_depth + bisect_right(self._level_ends, index)
 
+    def is_near_cut(self, index: int) -> bool:
+        """Return whether a limit has ended the search, and a state is in its last levels."""
+        level = bisect_right(self._level_ends, index)
+        return self.report.stop != "exhausted" and level >= self.report.depth - _LAST_LEVELS
+
     def get_state(self, index: int) -> StateKey:
         return trim_state(self._search.state(index))
 
@@ -151,7 +160,11 @@ class PathSearch:
         self._untried: list[Call] = []
         """The enabled paths from which no further search has started yet, oldest first."""
         starts = [Walk((state,)) for state in walker.initial]
-        self.first = last = self._add(Round(walker, starts, states, MAX_DEPTH if depth is None else depth))
+        self._length = length if depth is None else depth
+        self._is_growing = False
+        """Whether the latest search was cut at a depth at which it still found new paths."""
+        max_depth = _MAX_DEPTH if length is None else max(length, _LEAST_DEPTH)
+        self.first = last = self._add(Round(walker, starts, states, max_depth if depth is None else depth))
         # An exception of the model is ignored if it lies beyond the length that is to be covered.
         if self.first.error and (length is None or self.first.report.depth < length):
             raise self.first.error
@@ -160,7 +173,7 @@ class PathSearch:
         """Whether that search has expanded every state within `depth`."""
         if is_at_depth and not self._has_reached([*walker.methods, *walker.faults]):
             # Search deeper, only to report which actions the depth limit leaves out.
-            last = self._add(Round(walker, starts, states, MAX_DEPTH))
+            last = self._add(Round(walker, starts, states, _MAX_DEPTH))
         self.is_exhaustive = last.report.stop == "exhausted"
         """Whether every reachable path was found."""
         # Smaller searches follow until the requested depth is covered, and each method has an enabled path.
@@ -170,14 +183,19 @@ class PathSearch:
                 break
             newest = _pop_newest(self._untried)
             if walks := [walker.extend(self.witnesses[call].walk(), call) for call in newest]:
-                self._add(Round(walker, walks, states // _ROUNDS, MAX_DEPTH // _ROUNDS))
+                self._add(Round(walker, walks, states // _ROUNDS, _ROUND_DEPTH))
+        self.has_all_paths = self.is_exhaustive or is_deep_enough or not self._is_growing
+        """Whether nothing suggests that there are further paths to cover."""
 
     def _has_reached(self, names: Sequence[str]) -> bool:
         return {call.name for call in self.witnesses if call.is_enabled}.issuperset(names)
 
     def _add(self, search: Round) -> Round:
+        self._is_growing = False
         for call, index in search.find_paths().items():
             if call not in self.witnesses:
+                is_wanted = self._length is None or search.get_depth(index) < self._length
+                self._is_growing |= is_wanted and search.is_near_cut(index)
                 self.witnesses[call] = Witness(search, index)
                 if call.is_enabled:
                     self._untried.append(call)
