@@ -1,10 +1,13 @@
-"""The files that a search read, so that `sweep` reuses its result only while they are unchanged.
+"""The files and variables that a search read, so that `sweep` reuses a result only if they are the same.
 
 A model may import a helper, or read a table from `quorums.json`. If either changes, so may the verdict. The
 process of the search therefore runs within `record_inputs`, which hashes each file that it opens, by an audit
 hook (PEP 578). A file that the model looked for in vain counts too, since it may appear later.
 
 The standard library and dscheck's own code do not count; the catalogue and other installed packages do.
+
+No hook sees what native code, a child process or a server reads. If the model uses one, the result is
+*opaque*, and is never reused.
 """
 
 from __future__ import annotations
@@ -25,14 +28,31 @@ from typing import Any, Final
 
 from dscheck.common.user_frames import MODEL_FOLDERS
 
-SHAPE: Final = {"files": {"*": str}, "environment": dict}
-"""The types in the field `inputs` of a stored result; "*" is any key. `files` has a hash for each path."""
+SHAPE: Final = {"files": {"*": str}, "environment": dict, "variables?": {"*": (str, None)}}
+"""The types in the field `inputs` of a stored result; "*" is any key. Paths and variables have hashes."""
 
 _PACKAGE: Final = Path(__file__).parents[1]
 _IGNORED: Final = (_PACKAGE, Path(sysconfig.get_path("stdlib")), Path("/proc"), Path("/sys"), Path("/dev"))
 _INSTALLED: Final = tuple(map(Path, {*site.getsitepackages(), site.getusersitepackages()}))
 _PATH_ARGUMENT: Final = {"open": 0, "import": 1, "sqlite3.connect": 0, "os.listdir": 0, "os.scandir": 0}
 """The position of the path among the arguments of each audit event."""
+_OPAQUE_EVENTS: Final = frozenset(
+    {
+        "ctypes.dlopen",
+        "ctypes.dlsym",
+        "os.fork",
+        "os.forkpty",
+        "os.posix_spawn",
+        "os.spawn",
+        "os.system",
+        "socket.connect",
+        "socket.getaddrinfo",
+        "socket.sendto",
+        "sqlite3.load_extension",
+        "subprocess.Popen",
+        "_posixsubprocess.fork_exec",
+    }
+)
 
 
 class _Recorder:
@@ -40,12 +60,16 @@ class _Recorder:
 
     def __init__(self) -> None:
         self.files: dict[str, str] = {}
+        self.variables: dict[str, str | None] = {}
+        self.is_opaque = False
         self.uses_working_directory = False
         """Whether a file was named by a relative path."""
         self._thread = local()
         """Its `is_hashing` keeps the hook from recording its own reads."""
 
     def __call__(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event in _OPAQUE_EVENTS:
+            self.is_opaque |= _is_called_by_model()
         if event not in _PATH_ARGUMENT or getattr(self._thread, "is_hashing", False):
             return
         name = arguments[_PATH_ARGUMENT[event]]
@@ -60,6 +84,8 @@ class _Recorder:
             name = name or "."
         else:
             is_input = True
+            if event == "import" and name and _is_tracked(Path(name)):  # only an extension module has a path
+                self.is_opaque |= _is_called_by_model()
         if is_input and isinstance(name, str | bytes | os.PathLike):
             self._thread.is_hashing = True
             try:
@@ -88,6 +114,25 @@ class _Recorder:
             return stat(path, **options)
 
         return recording_stat
+
+    def watch_variables(self) -> None:
+        """Wrap the two methods of `os.environ` that all its other reads call."""
+        environ = type(os.environ)
+        get_item, iterate = environ.__getitem__, environ.__iter__
+        inherited = dict(os.environ)  # what the model assigns itself is no input
+
+        def recording_get_item(mapping: Any, key: Any) -> Any:
+            if isinstance(key, str | bytes) and _is_called_by_model():
+                name = os.fsdecode(key)
+                self.variables[name] = _hash_variable(name, inherited)
+            return get_item(mapping, key)
+
+        def recording_iterate(mapping: Any) -> Any:
+            self.is_opaque |= _is_called_by_model()
+            return iterate(mapping)
+
+        environ.__getitem__ = recording_get_item  # type: ignore[method-assign, assignment]
+        environ.__iter__ = recording_iterate  # type: ignore[method-assign, assignment]
 
     def _add(self, name: str) -> None:
         if name.startswith("file:"):  # an SQLite URI
@@ -147,9 +192,14 @@ def _hash_path(path: Path) -> str:
         return "unreadable"
 
 
+def _hash_variable(name: str, environ: Mapping[str, str]) -> str | None:
+    """A value may be a secret, so only its hash is stored."""
+    return sha256(os.fsencode(f"{name}={environ[name]}")).hexdigest() if name in environ else None
+
+
 @contextmanager
 def record_inputs(output_path: str) -> Iterator[None]:
-    """Record the files that this process reads, and save them for `describe_inputs`.
+    """Record the files and variables that this process reads, and save them for `describe_inputs`.
 
     The audit hook stays installed until the process ends.
     """
@@ -157,10 +207,12 @@ def record_inputs(output_path: str) -> Iterator[None]:
     sys.addaudithook(recorder)
     sys.meta_path.append(recorder)
     os.stat = recorder.wrap_stat(os.stat)
+    recorder.watch_variables()
     try:
         yield
     finally:
-        Path(output_path).write_text(json.dumps([recorder.files, recorder.uses_working_directory]), "utf-8")
+        record = [recorder.files, recorder.uses_working_directory, recorder.variables, recorder.is_opaque]
+        Path(output_path).write_text(json.dumps(record), "utf-8")
 
 
 def describe_inputs(record: Path, home: Path) -> dict[str, Any]:
@@ -170,7 +222,7 @@ def describe_inputs(record: Path, home: Path) -> dict[str, Any]:
     if it can have affected the search: the working directory if a file was named by a relative path, and
     `prefix`, the Python installation, if an installed package was read.
     """
-    files, uses_working_directory = json.loads(record.read_bytes())
+    files, uses_working_directory, variables, is_opaque = json.loads(record.read_bytes())
     environment = _describe_environment(home)
     if not uses_working_directory:
         del environment["working_directory"]
@@ -179,10 +231,18 @@ def describe_inputs(record: Path, home: Path) -> dict[str, Any]:
     return {
         "files": {_make_portable(name, home): digest for name, digest in files.items()},
         "environment": environment,
+        "variables": variables,
+        "is_opaque": is_opaque,
     }
 
 
 def are_unchanged(inputs: Mapping[str, Any], home: Path) -> bool:
+    if inputs.get("is_opaque", True):
+        return False
+    if any(
+        _hash_variable(name, os.environ) != digest for name, digest in inputs.get("variables", {}).items()
+    ):
+        return False
     now = _describe_environment(home)
     return all(now.get(name) == value for name, value in inputs["environment"].items()) and all(
         _hash_path(Path(os.path.normpath(home / name))) == digest for name, digest in inputs["files"].items()

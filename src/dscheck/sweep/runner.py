@@ -32,16 +32,13 @@ from {exit_with_parent.__module__} import {exit_with_parent.__name__}
 with dependencies.{dependencies.record_inputs.__name__}(sys.argv.pop(1)):
     main(prog_name="dscheck")
 """
-"""Runs the command line, and saves the list of files that it read under the path in its first argument.
+"""Runs the command line, and saves the list of its inputs under the path in its first argument.
 
 It exits when standard input closes, so that it never outlives even a killed parent.
 """
 _COMMAND: Final = (sys.executable, "-P", "-c", _CHILD_SCRIPT)
 _FOLDER_VERSION: Final = "0.1.0"
-"""Part of the file names in a sweep folder: the first release whose results are still reused.
-
-It does not follow the package version.  Change it only if stored results must all be computed again.
-"""
+"""Part of the file names in a sweep folder. It stays, so that a new result replaces an outdated one."""
 
 
 class NoResultError(DscheckError):

@@ -22,7 +22,17 @@ from dscheck.common.jobs import Sources, ThreadPool
 from dscheck.common.option_names import qualify_flag
 from dscheck.common.options import Option
 from dscheck.common.resources import default_workers
-from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, DEPTH, INTO, MEMORY, STRICT, TIME, WORKERS
+from dscheck.common.shared_options import (
+    ACCEPT,
+    ALLOW_VACUOUS,
+    CLUSTER,
+    DEPTH,
+    INTO,
+    MEMORY,
+    STRICT,
+    TIME,
+    WORKERS,
+)
 from dscheck.common.text import Line
 from dscheck.sweep.cache import load_or_run
 from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner
@@ -34,6 +44,7 @@ class SweepRequest:
     """The options of a sweep. The limits apply to each search."""
 
     mutants: Annotated[bool, Option("Checks", "flag", "Also check every mutant of each model.")] = False
+    accept: Annotated[tuple[str, ...], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     depth: Annotated[int | None, DEPTH] = None
@@ -43,7 +54,7 @@ class SweepRequest:
     cluster: Annotated[str | None, CLUSTER] = None
     into: Annotated[
         Path | None,
-        INTO.adapt("A later sweep skips a search whose source files are unchanged."),
+        INTO.adapt("A later sweep skips a search whose inputs are unchanged."),
     ] = None
 
 
@@ -103,9 +114,10 @@ def _list_flags(request: SweepRequest, cell: SweepCell) -> list[str]:
     limits = {"depth": request.depth, "time": request.time, "memory": request.memory}
     # Decimal avoids exponents such as 1e-05, which `--time` does not accept.
     flags = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
+    flags += (f"{qualify_flag('--accept')}={name}" for name in request.accept)
     if request.allow_vacuous:
         flags.append(qualify_flag("--allow-vacuous"))
-    # A mutant that holds must fail the sweep. With --strict, a warning would make it undecided instead.
+    # A mutant that holds must fail the sweep. With --strict, a sample could make it undecided instead.
     if request.strict and not cell.is_mutant:
         flags.append(qualify_flag("--strict"))
     return flags

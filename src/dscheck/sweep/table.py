@@ -9,11 +9,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import compress
 from typing import Any
 
 from dscheck.checker.notation.model import Model
-from dscheck.common.account import Account, Exercise
+from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.notices import Notice
 from dscheck.common.report.text import VERDICT_ROLES
@@ -91,26 +90,22 @@ class SweepTable:
         if cell.is_mutant:
             role = "good" if verdict is Verdict.VIOLATED else "plain"
         remark = "reused" if is_reused else format_duration(result.get("cost", {}).get("seconds", 0.0))
-        if count := sum(notice.kind != "undecided" for notice in _list_notices(cell, result)):
-            remark += f", {plural(count, 'warning')}"
+        if count := sum(notice.kind == "accepted" for notice in _list_notices(cell, result)):
+            remark += f", {plural(count, 'accepted doubt')}"
         return self._format_row(role, cell.params, f"{result['sentence']}  ({remark})")
 
     @property
     def account(self) -> Account:
-        holding = [result for result in self.results if Verdict(result["verdict"]) is Verdict.HOLDS]
-        assumptions = [text for result in holding for text in _get_account(result).assumptions]
-        reused = list(compress(self.results, self._reused))
-        if reused:
-            assumptions.append(f"{plural(len(reused), 'result')} reused, as the input files are unchanged")
-        # Release 0.1.0 did not store `inputs`.
-        if legacy_count := sum("inputs" not in result for result in reused):
-            assumptions.append(
-                f"{legacy_count} of them stored by dscheck 0.1.0, whose input files were inferred from a "
-                "short search"
-            )
+        holding = [_get_account(one) for one in self.results if Verdict(one["verdict"]) is Verdict.HOLDS]
+        assumptions = [text for account in holding for text in account.assumptions]
+        if reused := sum(self._reused):
+            assumptions.append(f"{plural(reused, 'result')} reused, as the inputs are unchanged")
+        # The doubts of a search have decided its own verdict, and are among the notices.
+        left_out = (one for account in holding for one in account.left_out if not one.may_hide_violation)
         counts = Counter(result["verdict"] for result in self.results)
         return Account(
             exercised=(Exercise("result", len(self.results), dict(counts)),),
+            left_out=tuple(dict.fromkeys(left_out)),
             assumptions=tuple(dict.fromkeys(assumptions)),
         )
 
@@ -154,15 +149,16 @@ class SweepTable:
                 notices.append(replace(notice, text=prefix + notice.text))
         return list(dict.fromkeys(notices))
 
-    @property
-    def warnings(self) -> list[str]:
-        """The doubts and the warnings of all searches."""
-        return [str(notice) for notice in self.list_notices() if notice.kind != "undecided"]
-
     def format_footer(self) -> Iterator[Line]:
+        notices = self.list_notices()
         # The row of a search already says whether it is undecided as a whole.
-        yield from (Line("warning", str(notice)) for notice in self.list_notices() if notice.part)
-        yield from (Line("warning", f"warning: {text}") for text in self.warnings)
+        yield from (Line("warning", str(notice)) for notice in notices if notice.part)
+        yield from (Line("warning", f"{notice.kind}: {notice}") for notice in notices if notice.is_doubt)
+        if self.verdict is Verdict.UNDECIDED:
+            doubts = tuple(Doubt(one.text, name=one.name) for one in notices if one.kind == "doubt")
+            if doubts:
+                yield Line("note", Account(untested=doubts).advice)
+        yield from (Line("note", f"left out: {omission}") for omission in self.account.left_out)
         yield from (Line("note", f"assumed: {text}") for text in self.account.assumptions)
         if missed := self._list_uncaught(is_decided=True):
             yield Line("bad", f"mutants not caught: {join_with_and(missed)}")
@@ -184,10 +180,7 @@ def _list_notices(cell: SweepCell, result: dict[str, Any]) -> list[Notice]:
     """Return the notices of one search. A caught mutant has done its job, and so has none."""
     if cell.is_mutant and result["verdict"] == Verdict.VIOLATED.value:
         return []
-    if "notices" in result:
-        return [Notice.from_json(data) for data in result["notices"]]
-    # Releases up to 0.8.0 did not store them.
-    return (_get_account(result) + Account(warnings=tuple(result.get("warnings", ())))).list_notices()
+    return [Notice.from_json(data) for data in result.get("notices", ())]
 
 
 def _get_account(result: dict[str, Any]) -> Account:

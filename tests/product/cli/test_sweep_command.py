@@ -25,13 +25,13 @@ FILE = Path(ladder_models.__file__)
 @pytest.mark.exhaustive
 def test_every_combination_is_searched() -> None:
     result = dscheck("sweep", "two_phase_commit", "raft", "--nodes", "1..2", "--terms", "1,2", "--depth", 3)
-    heading, *rows = result.stdout.partition("\nwarning: ")[0].splitlines()
-    assert "warning: Raft: the goal commits was not reached up to depth 3" in result.stdout
+    heading, *rows = result.stdout.partition("\ndoubt: ")[0].splitlines()
+    assert "--accept unreached:commits" in result.stdout
     assert heading.split() == ["nodes", "terms", "verdict"]
     values = [tuple(row.split()[:3]) for row in rows]
-    assert values[:2] == [("1", "TwoPhaseCommit", "holds"), ("2", "TwoPhaseCommit", "holds")]
+    assert values[:2] == [("1", "TwoPhaseCommit", "is"), ("2", "TwoPhaseCommit", "is")]
     assert values[2:] == [(nodes, terms, "Raft") for nodes in "12" for terms in "12"]
-    assert result.exit_code == 0
+    assert result.exit_code == 3
 
 
 @pytest.mark.slow
@@ -84,7 +84,7 @@ def test_stored_results_are_reused(tmp_path: Path) -> None:
     assert (first.stdout.count("(reused)"), dscheck(*args).stdout.count("(reused)")) == (0, 2)
     assert {file: file.stat().st_mtime_ns for file in cache.iterdir()} == files
     table = json.loads((tmp_path / "table.json").read_text("utf-8"))
-    assert (table["verdict"], table["exit_code"], table["warnings"]) == ("holds", 0, [])
+    assert (table["verdict"], table["exit_code"], table["notices"]) == ("holds", 0, [])
     searches = table["searches"]
     assert [search["arguments"][1] for search in searches] == ["--climbers=1", "--climbers=2"]
     model.write_text(f"{model.read_text('utf-8')}\n# changed\n", "utf-8")

@@ -33,6 +33,13 @@ class Stock(Model):
         return self.sold <= 1
 """
 
+IDLE = """
+    @action
+    def refund(self):
+        require(self.sold > 1)
+        self.sold -= 1
+"""
+
 ENDLESS = """
 from dscheck import mutant
 
@@ -89,6 +96,43 @@ def test_a_changed_input_is_noticed(kind, project):
 
 
 @pytest.mark.exhaustive
+@pytest.mark.parametrize("read", ["os.getenv('LIMIT', 1)", "os.environ.get('LIMIT', 1)"])
+def test_a_changed_variable_is_noticed(read, project, monkeypatch):
+    (project / "models/stock.py").write_text(f"import os\nLIMIT = int({read})" + MODEL.format("return LIMIT"))
+    assert sweep() == (0, False)
+    monkeypatch.setenv("UNRELATED", "2")
+    assert sweep() == (0, True)
+    monkeypatch.setenv("LIMIT", "987654")
+    assert sweep() == (1, False)
+    assert all("987654" not in file.read_text() for file in (project / "results").iterdir())
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("use", ["os.system('true')", "import ctypes; ctypes.CDLL(None)", "dict(os.environ)"])
+def test_a_result_with_inputs_that_cannot_be_seen_is_not_reused(use, project):
+    (project / "models/stock.py").write_text(f"import os\n{use}" + MODEL.format("return 1"))
+    assert sweep() == (0, False)
+    assert sweep() == (0, False)
+
+
+@pytest.mark.exhaustive
+def test_a_result_of_another_version_is_not_reused(project):
+    prepare(project, "open")
+    sweep()
+    [file] = (project / "results").iterdir()
+    file.write_text(json.dumps({**json.loads(file.read_text()), "dscheck": "0.9.0", "warnings": ["a slip"]}))
+    assert sweep() == (0, False)
+
+
+@pytest.mark.exhaustive
+def test_a_doubt_is_accepted_by_its_name(project):
+    (project / "models/stock.py").write_text(MODEL.format("return 1") + IDLE)
+    done = dscheck("sweep", "models/stock.py")
+    assert (done.exit_code, "--accept never-enabled:refund" in done.output) == (3, True)
+    assert sweep("--accept", "never-enabled:refund") == (0, False)
+
+
+@pytest.mark.exhaustive
 def test_a_copy_of_a_project_depends_on_its_own_files(project, monkeypatch):
     name, after = prepare(project, "open")
     sweep()
@@ -100,7 +144,7 @@ def test_a_copy_of_a_project_depends_on_its_own_files(project, monkeypatch):
 
 
 @pytest.mark.exhaustive
-def test_a_result_without_inputs_is_not_trusted_if_the_model_reads_other_files(project):
+def test_a_result_without_inputs_is_not_reused(project):
     name, after = prepare(project, "import")
     sweep()
     [file] = (project / "results").iterdir()
