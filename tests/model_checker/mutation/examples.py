@@ -67,7 +67,7 @@ class Lock(Model):
 
     @always
     def has_clients(self) -> bool:
-        return self.clients > 0
+        return self.clients > 0 and self.is_free in (True, False)
 
     @sometimes
     def finishes(self, c: Client) -> bool:

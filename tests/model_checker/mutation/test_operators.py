@@ -129,7 +129,8 @@ def test_helpers_of_steps_are_mutated_and_nothing_else(
     scopes = {mutant.mutation.scope for mutant in report.mutants}
     assert scopes == {"Mine.go", "Mine.may_go", "Mine.bump", "Base.bump", "is_low", "Clock.tick", "<lambda>"}
     assert not report.counts["raises"]
-    assert [str(omission) for omission in report.left_out] == ["limit (it is cached)"]
+    assert [str(omission) for omission in report.left_out] == ["limit (not mutated: it is cached)"]
+    assert [doubt.name for doubt in report.account.doubts] == ["not-mutated:limit"]
     assert (tmp_path / "mine.py").read_text() == MODEL
 
 

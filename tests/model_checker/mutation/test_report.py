@@ -11,12 +11,14 @@ from dscheck import (
     Model,
     MutationReport,
     Node,
+    Verdict,
     action,
     always,
     choose,
     mutate,
     receive,
     require,
+    sometimes,
     var,
     view,
 )
@@ -201,3 +203,56 @@ def test_a_lost_run_is_that_of_the_original_with_its_choices() -> None:
     traces = [mutant.lost_trace for mutant in mutate(Dimmer(), workers=1).mutants if mutant.lost_trace]
     assert traces
     assert all(trace.steps[-1].label.startswith("dim") for trace in traces)
+
+
+@cache
+def get_top() -> int:
+    return 2
+
+
+class Capped(Model):
+    count: int = var(0)
+
+    @action
+    def add(self) -> None:
+        require(self.count < get_top())
+        self.count += 1
+
+
+class Guarded(Capped):
+    @always
+    def is_capped(self) -> bool:
+        return self.count <= 2
+
+    @always
+    def is_natural(self) -> bool:
+        return self.count >= 0
+
+    @sometimes
+    def is_full(self) -> bool:
+        return self.count == 2
+
+
+@pytest.mark.slow
+def test_code_that_cannot_be_mutated_is_a_doubt_and_an_idle_property_is_a_row() -> None:
+    report = mutate(Guarded, workers=1)
+    assert (report.verdict, report.survivors) == (Verdict.UNDECIDED, ())
+    assert "undecided, because a violation may be hidden in get_top" in report.sentence()
+    accepted = mutate(Guarded, workers=1, accept="not-mutated:get_top", strict=True)
+    assert accepted
+    assert "no mutant is caught by is_natural" in str(accepted)
+
+
+@pytest.mark.slow
+def test_a_mutant_that_only_raises_a_doubt_is_not_caught() -> None:
+    class Unreached(Guarded):
+        is_full = None
+
+    report = mutate(Unreached, workers=1)
+    [disabled] = [mutant for mutant in report.mutants if mutant.mutation.operator == "comparison"]
+    assert disabled.status == "survived"
+
+
+def test_a_model_without_a_property_is_undecided() -> None:
+    report = mutate(Capped, workers=1)
+    assert (report.verdict, report.mutants) == (Verdict.UNDECIDED, ())

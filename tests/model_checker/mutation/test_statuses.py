@@ -125,12 +125,14 @@ def test_cut_search_is_undecided() -> None:
 
 @pytest.mark.slow
 def test_depth_leaves_uncaught_mutants_undecided() -> None:
-    report = check(Counting, depth=1, top=1000)
-    assert {mutant.status for mutant in report.mutants} <= {"undecided"}, "the original misses its goal too"
-    caught = {mutant.caught_by for mutant in check(Counting, depth=1).mutants if mutant.status == "caught"}
+    assert not check(Counting, depth=1).mutants, "the original misses its goal"
+    options = {"depth": 1, "accept": "unreached:reaches_top"}
+    assert {mutant.status for mutant in check(Counting, top=1000, **options).mutants} == {"undecided"}
+    caught = {mutant.caught_by for mutant in check(Counting, **options).mutants if mutant.status == "caught"}
     assert caught == {"reaches_top"}, "walks of the original reach it"
-    assert {mutant.status for mutant in check(Lock, depth=2).mutants} >= {"caught", "undecided"}
-    assert not check(Lock, depth=2).counts["unchanged"]
+    report = check(Lock, depth=2, accept="unreached:finishes")
+    assert {mutant.status for mutant in report.mutants} >= {"caught", "undecided"}
+    assert not report.counts["unchanged"]
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from dscheck.checker.search.request import (
     model_parameters_first,
     resolve_model,
 )
-from dscheck.common.account import Omission, check_strictness
+from dscheck.common.account import Omission, check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
@@ -32,6 +32,7 @@ from dscheck.common.limits import Progress
 from dscheck.common.options import from_arguments, require_positive
 from dscheck.common.resources import default_workers
 from dscheck.common.shared_options import (
+    ACCEPT,
     ALLOW_VACUOUS,
     AUDIT,
     CLUSTER,
@@ -57,6 +58,7 @@ class MutationRequest:
     properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
     deadlock: Annotated[bool | None, DEADLOCK] = None
     audit: Annotated[Audit, AUDIT] = "sample"
+    accept: Annotated[tuple[str, ...], ACCEPT] = ()
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     engine: Annotated[Engine, ENGINE] = "explicit"
@@ -104,6 +106,7 @@ def mutate(
     symmetry: Symmetry = "off",
     disk: str | PathLike[str] | None = None,
     cluster: str | Cluster | None = None,
+    accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
     select: Callable[[Mutation], bool] | None = None,
@@ -126,7 +129,7 @@ def mutate(
             differently. With "explicit", their runs are compared; otherwise only their numbers of states.
         symmetry: that comparison of runs also needs a search without symmetry reduction.
         cluster: check the mutants on a Ray cluster; the model must be defined in a file of its own.
-        strict: is applied once, to the whole report, which includes the warnings of the original.
+        strict: applies only to the original, and to comments that accept no mutant.
         select: check only the mutations for which this returns True.
         progress: called with the counters of the original's search; then, after each mutant, with `mutants`,
             `checked`, `survived` and `seconds`.
@@ -142,7 +145,7 @@ def mutate(
         DscheckError: the model is invalid or has no source, or the cluster cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    request = from_arguments(MutationRequest, locals())
+    request = from_arguments(MutationRequest, locals(), accept=parse_accepted(accept))
     start = monotonic()
     instance = resolve_model(model, params, mutate)
     # The caller may use the names that the properties had in an earlier release.
@@ -152,7 +155,12 @@ def mutate(
         require_importable(type(instance))
     with connected(cluster) as machines:
         trial = Trial(
-            instance, options, workers=workers, progress=progress, raise_on_interrupt=raise_on_interrupt
+            instance,
+            options,
+            strict=strict,
+            workers=workers,
+            progress=progress,
+            raise_on_interrupt=raise_on_interrupt,
         )
         # A result is true only if the model holds. If the original does not, mutants would show nothing.
         original = trial.original
@@ -170,7 +178,7 @@ def mutate(
         except KeyboardInterrupt:
             if raise_on_interrupt:
                 raise
-    return replace(campaign.build_report(), strict=strict)
+    return campaign.build_report()
 
 
 class _Campaign:
@@ -236,12 +244,14 @@ class _Campaign:
         skipped = len(self._trial.patches) - len(self._keys)
         omission = Omission(plural(skipped, "mutant"), skipped, "not selected", ignored=True)
         unselected = [omission] if skipped else []
+        # Code that cannot be mutated is no part of a selection of mutants.
+        unmutated = [replace(one, may_hide_violation=False, ignored=True) for one in mutations.left_out]
         report = MutationReport(
             original=self._trial.original,
             mutants=tuple(self._mutants[key] for key in self._keys if key in self._mutants),
             unchecked=len(self._keys) - self._checked,
             idle_properties=self._idle,
-            left_out=(*mutations.left_out, *unselected),
+            left_out=(*(unmutated if self._is_selection else mutations.left_out), *unselected),
             max_states=self._trial.max_states,
             seconds=monotonic() - self._start,
             sources={name: file.text for name, file in mutations.files.items()},

@@ -28,7 +28,7 @@ from dscheck.checker.mutation.switch import Switch
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.direct.hooks import step_wrapper
-from dscheck.common.account import Omission
+from dscheck.common.account import Omission, name_doubt
 from dscheck.common.user_frames import SERVICES
 
 
@@ -57,7 +57,7 @@ class Mutations:
         self._cached = step_code.cached
         for cache in self._cached:
             function = cache.func if isinstance(cache, cached_property) else cache
-            self.left_out.append(Omission(function.__qualname__, 1, "it is cached"))
+            self.left_out.append(_omit(function.__qualname__, "it is cached", "remove the cache"))
         self._functions: dict[CodeType, list[FunctionType]] = {}
         for function in step_code.functions:  # closures share their code
             self._functions.setdefault(function.__code__, []).append(function)
@@ -84,7 +84,9 @@ class Mutations:
             source = self._open(code.co_filename, function.__globals__)
             definition = source.find_function(code)
             if definition is None:
-                self.left_out.append(Omission(code.co_qualname, 1, "write it with def"))
+                self.left_out.append(
+                    _omit(code.co_qualname, "it has no def in its file", "write it with def")
+                )
                 continue
             # The name in the report: `make_model.<locals>.Lock.write` becomes `Lock.write`.
             scope = code.co_qualname.rpartition("<locals>.")[2]
@@ -122,7 +124,9 @@ class Mutations:
                     yield Patch(mutation, variable=variable)
                     break
             else:
-                self.left_out.append(Omission(f"{owner.__name__}.{variable.name}", 1, "it has no source"))
+                self.left_out.append(
+                    _omit(f"{owner.__name__}.{variable.name}", "it has no source", "declare it in its class")
+                )
 
     @contextmanager
     def apply(self, patch: Patch | None, max_iterations: int | None) -> Iterator[Switch]:
@@ -171,6 +175,12 @@ class Mutations:
                     vars(owner).pop(cache.attrname or "", None)
             else:
                 cache.cache_clear()
+
+
+def _omit(qualified_name: str, reason: str, remedy: str) -> Omission:
+    """Return the doubt about code that cannot be mutated."""
+    name = name_doubt("not-mutated", qualified_name.replace("<locals>.", "").replace("<lambda>", "lambda"))
+    return Omission(qualified_name, 1, f"not mutated: {reason}", remedy, may_hide_violation=True, name=name)
 
 
 def _describe(

@@ -18,6 +18,8 @@ survived    no property fails, although its runs differ; or it makes a variable 
             happen with the model's parameters
 undecided   a limit ended the search, or its runs could not be compared
 """
+PROGRESS: Final = "progress"
+"""What catches a mutant in which a process is stuck."""
 OPEN: Final = ("survived", "undecided")
 """The statuses that the user must resolve, by a better model or with a `# survives:` comment in it."""
 
@@ -59,7 +61,7 @@ class Mutant:
     explanation: str
     """The status in words."""
     caught_by: str = ""
-    """The property that fails first, or "deadlock"."""
+    """The property that fails first, "deadlock" or "progress"."""
     steps: int | None = None
     """The length of the run to the violation or the exception; None if there is no such run."""
     states: int | None = None

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from math import inf
 from pathlib import Path
 from typing import Any, Final, get_args
 
 from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.mutation import page
-from dscheck.checker.mutation.outcome import Mutant, Status
+from dscheck.checker.mutation.outcome import PROGRESS, Mutant, Status
 from dscheck.checker.mutation.source import MARKER
 from dscheck.checker.mutation.terminal import format_mutant
 from dscheck.checker.search.result import Result
@@ -64,8 +64,6 @@ class MutationReport(Outcome):
     seconds: float = 0.0
     sources: Mapping[str, str] = field(default_factory=dict)
     """The text of each mutated file."""
-    strict: bool = False
-    """Whether a warning, or anything left out, makes the verdict undecided."""
 
     @property
     def survivors(self) -> tuple[Mutant, ...]:
@@ -111,6 +109,8 @@ class MutationReport(Outcome):
         names = [checked.name for checked in self.original.properties if checked.kind != "counted"]
         if self.original.request.deadlock:
             names.append("deadlock")
+        if any(mutant.caught_by == PROGRESS for mutant in self.mutants):
+            names.append(PROGRESS)
         return {name: sum(mutant.caught_by == name for mutant in self.mutants) for name in names}
 
     @property
@@ -119,14 +119,11 @@ class MutationReport(Outcome):
         counts, original = self.counts, self.original.account
         parts = {status: count for status, count in counts.items() if count}
         are_all_unchanged = self.mutants and counts["unchanged"] == len(self.mutants)
-        return Account(
+        unchanged = Doubt("no mutant changes a run", "raise the parameters", name="no-mutant-differs")
+        return replace(original, exercised=()) + Account(
             exercised=(Exercise("mutant", len(self.mutants), parts),) if self.mutants else (),
-            left_out=(*self.left_out, *original.left_out),
-            assumptions=original.assumptions,
-            untested=(Doubt("no mutant changes a run", "raise the parameters"),) if are_all_unchanged else (),
-            warnings=tuple(dict.fromkeys((*original.warnings, *self._find_warnings()))),
-            allow_vacuous=original.allow_vacuous,
-            strict=self.strict,
+            left_out=(*self.left_out, *self._list_unused_comments()),
+            untested=(unchanged,) if are_all_unchanged else (),
         )
 
     @property
@@ -150,7 +147,9 @@ class MutationReport(Outcome):
                 parts.append(f"{count:,} {for_one if count == 1 else for_many}")
         if self.unchecked:
             parts.append(f"{self.unchecked:,} not checked")
-        return f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
+        tally = f"{plural(len(self.mutants) + self.unchecked, 'mutant')}: {', '.join(parts)}"
+        obstacle = "" if self.survivors or not self.account.open_doubts else self.account.obstacle
+        return f"{tally}; undecided, because {obstacle}" if obstacle else tally
 
     def _list_undecided_parts(self) -> Iterator[Notice]:
         yield from (notice for notice in self.original.list_notices() if notice.part)
@@ -163,7 +162,6 @@ class MutationReport(Outcome):
         if not self.original:
             yield from (notice for notice in self.original.list_notices() if notice.kind != "undecided")
             return
-        yield from (notice for notice in self.original.list_notices() if notice.kind == "accepted")
         yield from self.account.list_notices()
 
     def report(self, *, verbose: bool = False) -> Report:
@@ -180,20 +178,18 @@ class MutationReport(Outcome):
         ]
         return Report(self.sentence(), self.verdict, blocks)
 
-    def _find_warnings(self) -> Iterator[str]:
-        """Yield the signs that properties or comments are of no use."""
-        if self.idle_properties and self.mutants:
-            yield f"no mutant is caught by {', '.join(self.idle_properties)}"
-        if not self.catches:
-            yield "no property was checked: mark one with @always, @sometimes or @eventually"
-        for file, line in self.stale_comments:
-            yield f"{Path(file).name}:{line}: `{MARKER} REASON` accepts no mutant at this size"
+    def _list_unused_comments(self) -> Iterator[Omission]:
+        if places := [f"{Path(file).name}:{line}" for file, line in self.stale_comments]:
+            what, reason = f"`{MARKER} REASON` at {', '.join(places)}", "accepts no mutant at this size"
+            yield Omission(what, len(places), reason, "remove it, or give a reason", name="unused-comments")
 
     def _list_facts(self, verbose: bool) -> Iterator[Fact]:
         params = ", ".join(f"{name} {value}" for name, value in self.original.params.items())
         yield Fact("original", self.original.sentence() + (f" ({params})" if params else ""), "note")
         if catches := [f"{name} {count}" for name, count in self.catches.items() if count]:
             yield Fact("caught by", ", ".join(catches), "note")
+        if self.idle_properties and self.mutants:
+            yield Fact("idle", f"no mutant is caught by {', '.join(self.idle_properties)}", "note")
         yield from self.account.describe(without="checked")
         yield from self._describe_notices()
         if verbose or self.undecided:

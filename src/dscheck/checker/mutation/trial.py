@@ -22,7 +22,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.checker.mutation.comparison import Difference, Graph
 from dscheck.checker.mutation.mutations import Mutations, Patch
-from dscheck.checker.mutation.outcome import Mutant
+from dscheck.checker.mutation.outcome import PROGRESS, Mutant
 from dscheck.checker.mutation.switch import EndlessLoop, NotApplicable
 from dscheck.checker.notation.bytecode import UnknownOperator
 from dscheck.checker.notation.model import Model
@@ -31,7 +31,6 @@ from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.diagnostics.growth import find_outgrown
 from dscheck.checker.search.explore import explore
 from dscheck.checker.search.lint.mistakes import are_mistakes_skipped
-from dscheck.checker.search.omissions import list_advisory
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.reports.headline import explain_undecided
 from dscheck.checker.search.result import Result
@@ -120,15 +119,7 @@ class Trial:
             options["deadlock"] = "deadlock" in task.properties and self.original.request.deadlock
             names = [checked.name for checked in self.original.properties]
             options["properties"] = [name for name in task.properties if name in names]
-        elif advisory := list_advisory(self.model, self.original.request):
-            # A search ignores the failure of an advisory property unless it is selected by name, but here it
-            # should catch mutants. So select all properties that the original satisfies: those that it
-            # checked, except for the advisory @sometimes goals that it never reached.
-            missed = set(advisory).intersection(self.original.unreached)
-            options["properties"] = [
-                checked.name for checked in self.original.properties if checked.name not in missed
-            ]
-        # Only a counterexample's length is needed, and warnings of mistakes are pointless for a mutant.
+        # Only a counterexample's length is needed, and the lints are pointless for a mutant.
         with (
             plain_counterexamples.set(True),
             are_mistakes_skipped.set(True),
@@ -149,21 +140,21 @@ class Trial:
             return replace(
                 mutant, status="raises", explanation=f"{finding.name} raises {error}{after}", steps=steps
             )
-        name = finding.name
+        name = PROGRESS if finding.kind == "stuck" else finding.name
         if finding.kind == "sometimes":  # a missed goal counts only if the original reaches it
             name = next((goal for goal in result.unreached if goal not in self.original.unreached), "")
             if not name:
                 explanation = f"{finding.name} is never reached, nor is it in the original within --depth"
                 return replace(mutant, status="undecided", explanation=explanation, states=result.states)
         texts = {"sometimes": f"{name} is never reached", "deadlock": f"a deadlock{after}"}
-        explanation = texts.get(finding.kind, f"{name} fails{after}")
+        explanation = texts.get(finding.kind, f"{finding.name} fails{after}")
         return replace(mutant, status="caught", explanation=explanation, caught_by=name, steps=steps)
 
     def _classify_uncaught(self, mutant: Mutant, patch: Patch, result: Result, is_reached: bool) -> Mutant:
-        # The verdict of a vacuous search is undecided. But if such a search is complete, it is certain that
-        # no property catches the mutant, so go on.
-        is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
-        if result.verdict is not Verdict.HOLDS and not is_only_vacuous:
+        # A doubt, such as an action that is never enabled, makes the verdict undecided. But if the search has
+        # finished and decided every property, it is certain that none catches the mutant, so go on.
+        is_only_doubted = result.is_finished and not result.undecided
+        if result.verdict is not Verdict.HOLDS and not is_only_doubted:
             return replace(mutant, status="undecided", explanation=self._explain_undecided(result))
         if not is_reached and result.stop == "exhausted":
             explanation = "no step runs this code at this size"
