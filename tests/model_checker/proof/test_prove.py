@@ -21,11 +21,9 @@ from dscheck import (
     Verdict,
     action,
     always,
-    before,
     bound,
     budget,
     choose,
-    every_step,
     lemma,
     receive,
     refines,
@@ -42,6 +40,7 @@ prove = partial(dscheck.prove, infer=False)
 class Pair(Model):
     """`a` and `b` increase together, so `c` never changes."""
 
+    accepted_doubts = ("never-enabled:spoil",)
     a: int = var(0)
     b: int = var(0)
     c: int = var(0)
@@ -184,7 +183,7 @@ def test_k_induction_proves_more_than_induction() -> None:
         cti = expect_cti(prove(Far(), k=k))
         assert len(cti.trace.steps) == k
         assert cti.trace.steps[-1].label == "go()"
-    assert prove(Far(), k=4).verdict is Verdict.HOLDS
+    assert prove(Far(), k=4, accept=["never-enabled:go", "never-enabled:jump"]).verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow
@@ -329,7 +328,7 @@ def test_unbounded_domains_leave_the_proof_undecided() -> None:
         "is undecided: some variables are unbounded; "
         "from the values seen in 50 states, no step violates never"
     )
-    assert proof.warnings
+    assert "only the values seen in the base case" in str(proof)
 
 
 @pytest.mark.slow
@@ -416,9 +415,9 @@ def test_unchecked_properties_are_listed() -> None:
         @refines(lambda self: Spec())
         def spec(self, abstract: Spec) -> None: ...
 
-    proof = prove(More())
-    assert proof.unchecked_properties == (("spec", "@refines"),)
-    assert "unchecked spec (@refines)" in str(proof)
+    proof = prove(More(), properties=["unspoiled"])
+    assert ("spec", "@refines") in proof.unchecked_properties
+    assert "spec (@refines) (not selected)" in str(proof)
     with pytest.raises(ModelError, match=r"More.spec is marked @refines, but only @always properties"):
         prove(More(), properties=["spec"])
 
@@ -517,24 +516,3 @@ def test_domains_revert_after_too_many_rounds() -> None:
         grown.add([(0, number)])
     assert not grown.is_closed
     assert dict(grown) == {0: (0,)}
-
-
-@pytest.mark.slow
-def test_a_step_property_is_listed_as_unchecked() -> None:
-    class Flip(Model):
-        x: int = var(0)
-
-        @action
-        def flip(self) -> None:
-            self.x = 1 - self.x
-
-        @always
-        def small(self) -> bool:
-            return self.x < 2
-
-        @every_step
-        def grows(self) -> bool:
-            return self.x >= before(lambda: self.x)
-
-    assert prove(Flip()).unchecked_properties == (("grows", "@every_step"),)
-    assert prove(Flip(), strict=True).verdict is Verdict.UNDECIDED

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from dscheck.checker.search.proof.proof import ProofRequest
 from dscheck.checker.search.proof.prove import prove as prove_model
@@ -14,6 +15,7 @@ from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.models import (
+    PREFIX,
     ModelCommand,
     get_model,
     instantiate_model,
@@ -51,14 +53,18 @@ def prove(ctx: click.Context, /, progress: bool | None, verbose: bool, **options
     """Prove the invariants of MODEL by induction, for any number of nodes if possible.
 
     It infers the lemmas that the @always properties need, and prints them. If that fails, it tries the given
-    parameters, and then a search. The first line says which of these it has reached.
+    parameters, and then a search. The first line says which of these it has reached. The other properties
+    are searched. A violation at another size counts too, unless you have given that parameter.
     """
     model, params = get_model(ctx), pop_model_params(options)
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
+    fixed = [
+        name for name in params if ctx.get_parameter_source(PREFIX + name) is ParameterSource.COMMANDLINE
+    ]
     with located_errors(model), progress_line(progress, _format_proof_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, options)
-        proof = prove_model(instance, progress=on_progress, **options)
+        proof = prove_model(instance, fixed=fixed, progress=on_progress, **options)
     proof = name_as_typed(ctx, replace(proof, seconds=setup_seconds + proof.seconds))
     show(proof.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(proof, output_files)

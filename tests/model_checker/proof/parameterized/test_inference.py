@@ -187,13 +187,15 @@ def test_a_lower_limit_of_the_search_is_kept():
 
 
 @pytest.mark.parametrize("crowd", [3, 6], ids=["in the samples", "in later walks"])
-def test_a_violation_at_another_size_is_a_warning_in_the_first_line(crowd):
-    proof = prove(type("Crowded", (Crowded,), {"crowd": crowd}), strict=True)
-    assert (proof.verdict, proof.free_parameters) == (Verdict.HOLDS, ())
-    assert ", for these parameters: " in proof.sentence()
-    assert proof.sentence().endswith(f"; warning: with clients {crowd}, exclusive is violated")
-    assert [notice.kind for notice in proof.list_notices()] == ["warning"]
-    assert f"`dscheck explore` with clients {crowd} shows" in str(proof)
+def test_a_violation_at_another_size_is_a_violation_unless_the_size_was_given(crowd):
+    model = type("Crowded", (Crowded,), {"crowd": crowd})
+    proof = prove(model)
+    assert (proof.verdict, proof.finding.name) == (Verdict.VIOLATED, "exclusive")
+    assert (proof.params["clients"], proof.changed_params) == (crowd, ("clients",))
+    assert proof.sentence().endswith(f", with clients {crowd}")
+    given = prove(model(clients=2))
+    assert (given.verdict, given.free_parameters) == (Verdict.HOLDS, ())
+    assert ", for these parameters: " in given.sentence()
 
 
 def test_a_bug_that_no_search_reaches_blocks_the_proof():

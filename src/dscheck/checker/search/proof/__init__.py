@@ -9,7 +9,7 @@ translated: Z3 gets only footprints, as a search does, so both have the same sem
     prove.py              the entry point, which runs the phases
     bounded_search.py     the base case
     automatic.py          the phases that need no lemma of the user's
-    further_searches.py   the searches after a failed proof for all sizes
+    further_searches.py   the searches at the given size, and at others
     domains.py            the values that the inductive step considers
     induction.py          the inductive step
     known_footprints.py   learns what the model's methods read and write

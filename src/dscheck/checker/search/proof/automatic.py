@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from math import isinf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from dscheck.checker.rules.system import list_default_properties
 from dscheck.checker.search.proof import further_searches
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
-from dscheck.common.verdict import Verdict
+from dscheck.checker.search.proof.parameterized.result import OtherViolation
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -33,13 +34,18 @@ _LONG_SEARCH_STATES: Final = 5_000_000
 
 
 class AutomaticPhases:
-    def __init__(self, model: Model, request: ProofRequest, on_work: Callable[[], None]) -> None:
-        self._model, self._request, self._on_work = model, request, on_work
+    def __init__(
+        self, model: Model, request: ProofRequest, fixed: Collection[str], on_work: Callable[[], None]
+    ) -> None:
+        """`fixed` are the parameters with whose other values a violation does not count."""
+        self._model, self._request, self._fixed, self._on_work = model, request, fixed, on_work
         self.inference: Inference | None = None
+        self.search: Result | None = None
+        """The search at the given size, which has all properties unless the user has selected some."""
         self.complete_search: BaseCaseStats | None = None
-        """The extent of the long search, if it has visited all states."""
-        self.assumptions: Sequence[str] = ()
-        """Those of that search."""
+        """Its extent, if it has visited all states, and so proves the invariants."""
+        self.unconfirmed: OtherViolation | None = None
+        """A violation that inference has seen at another size, and that no search has found again."""
         self.queries = 0
 
     @property
@@ -64,29 +70,58 @@ class AutomaticPhases:
         self.inference = self.inference or self._infer(properties, ALL_SIZES)
         return self.inference.is_proved
 
-    def search_longer(self, properties: Sequence[str]) -> Result:
+    def search_given_size(self, properties: Sequence[str], seconds: float | None = None) -> Result:
+        """Search as `explore` does. With `seconds`, that time replaces the default limits."""
         request = self._request
-        result = further_searches.search_invariants(
+        is_selection = request.properties is not None
+        self.search = result = further_searches.search(
             self._model,
-            properties,
-            states=max(_LONG_SEARCH_STATES, request.search),
-            time=self._find_seconds(_LONG_SEARCH),
+            properties if is_selection else list_default_properties(self._model),
+            deadlock=False if is_selection else None,
+            states=None if seconds else max(_LONG_SEARCH_STATES, request.search),
+            time=seconds or self._find_seconds(_LONG_SEARCH),
             memory=request.memory,
+            accept=request.accept,
+            allow_vacuous=request.allow_vacuous,
             strict=request.strict,
         )
-        is_complete = result.verdict is Verdict.HOLDS and not result.is_partial and result.audit_is_complete
-        if is_complete and result.depth and further_searches.is_conclusive(result, self._model):
+        is_complete = result.finding is None and not result.is_partial and result.audit_is_complete
+        if request.infers and is_complete and result.depth and further_searches.is_conclusive(result):
             self.complete_search = BaseCaseStats(result.states, result.depth, is_complete=True)
-            self.assumptions = result.account.assumptions
         return result
 
-    def search_larger_sizes(self, properties: Sequence[str]) -> None:
+    def search_other_sizes(self, properties: Sequence[str]) -> Result | None:
+        """Return a search that has found a violation with other values of parameters that are not fixed."""
         assert self.inference is not None
-        if self.inference.violation is None:
-            hint = self.inference.blocker.parameters if self.inference.blocker else {}
-            limits = self._find_seconds(_LARGER_SIZES), self._request.memory
-            violation = further_searches.search_larger_sizes(self._model, properties, hint, *limits)
+        seen, hint = self.inference.violation, self.inference.blocker and self.inference.blocker.parameters
+        if seen is not None and seen.parameters.keys().isdisjoint(self._fixed):
+            result = self._search_size(properties, seen.parameters, self._find_seconds(_LONG_SEARCH))
+            if result is not None and result.finding is not None:
+                return result
+            if result is None or not result.is_finished:
+                self.unconfirmed = seen
+        elif self.inference.is_proved and seen is None:
+            return None
+        sizes = further_searches.list_other_sizes(
+            self._model, seen.parameters if seen else hint or {}, self._fixed
+        )
+        for changes in sizes:
+            seconds = self._find_seconds(_LARGER_SIZES) / len(sizes)
+            result = self._search_size(properties, changes, seconds, walks=further_searches.LARGER_WALKS)
+            if result is not None and result.finding is not None:
+                return result
+        return None
+
+    def _search_size(
+        self, properties: Sequence[str], changes: Mapping[str, int], seconds: float, walks: int | None = None
+    ) -> Result | None:
+        assert self.inference is not None
+        limits = {"time": seconds, "memory": self._request.memory, "walks": walks}
+        result = further_searches.search_other_size(self._model, properties, changes, **limits)
+        if result is not None and (finding := result.finding) is not None:
+            violation = OtherViolation(finding.name, finding.kind == "fault", changes)
             self.inference = replace(self.inference, violation=violation)
+        return result
 
     def try_given_size(self, properties: Sequence[str]) -> bool:
         """Return whether there is a proof. The report still says why there is none for all sizes."""

@@ -22,17 +22,17 @@ def format_scope(inference: Inference) -> str:
     kinds = (("number", counted), ("value", others))
     scope = ", and ".join(f"any {kind} of {join_with_and(names)}" for kind, names in kinds if names)
     if inference.fixed:
-        scope += f", with {_format_parameters(inference.fixed)}"
+        scope += f", with {format_parameters(inference.fixed)}"
     return f"{scope}, if {join_with_and(inference.provisos)}" if inference.provisos else scope
 
 
-def _format_parameters(parameters: Mapping[str, Any]) -> str:
+def format_parameters(parameters: Mapping[str, Any]) -> str:
     return join_with_and(f"{name} {value}" for name, value in parameters.items())
 
 
 def format_other_violation(violation: OtherViolation) -> str:
     outcome = "raises an exception" if violation.has_raised else "is violated"
-    return f"with {_format_parameters(violation.parameters)}, {violation.name} {outcome}"
+    return f"with {format_parameters(violation.parameters)}, {violation.name} {outcome}"
 
 
 def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
@@ -50,10 +50,7 @@ def format_rows(inference: Inference, params: Mapping[str, Any]) -> Iterator[tup
             f"no proof; {inference.obstacle}",
         )
     if inference.violation is not None:
-        yield (
-            "violation",
-            f"`dscheck explore` with {_format_parameters(inference.violation.parameters)} shows the run",
-        )
+        yield "other size", format_other_violation(inference.violation)
     if inference.is_proved:
         yield (
             "inferred",
@@ -74,7 +71,7 @@ def build_details(inference: Inference) -> Iterator[Block]:
 
 
 def _format_blocker(blocker: Blocker) -> Iterator[Line]:
-    size = f", with {_format_parameters(blocker.parameters)}" if blocker.parameters else ""
+    size = f", with {format_parameters(blocker.parameters)}" if blocker.parameters else ""
     if blocker.state:
         yield Line("step", f"     before{size}")
     yield from (Line("plain", f"       {line}") for line in blocker.state)

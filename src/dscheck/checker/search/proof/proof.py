@@ -5,13 +5,12 @@ The JSON still uses the names that fields had in earlier releases.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import Annotated, Any, Final
 
 from dscheck._compat import aliases
 from dscheck._compat.reported_names import to_plain_json
-from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof import inference_report
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
@@ -19,13 +18,13 @@ from dscheck.checker.search.proof.parameterized.result import Inference
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.terminal import format_finding, format_raising_step, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
+from dscheck.common.account import check_strictness
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
-from dscheck.common.notices import Notice
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, require_positive
 from dscheck.common.report.tree import Block, Fact, Figure, Paragraph, Preformatted
-from dscheck.common.shared_options import MEMORY, PROPERTIES, STRICT, TIME
+from dscheck.common.shared_options import ACCEPT, ALLOW_VACUOUS, MEMORY, PROPERTIES, STRICT, TIME
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -46,7 +45,9 @@ class ProofRequest:
         bool,
         Option("Proof", "flag", "Drop lemmas that are not inductive, and try again with the rest (Houdini)."),
     ] = False
-    properties: Annotated[tuple[str, ...] | None, PROPERTIES.adapt("It must be an @always.")] = None
+    properties: Annotated[
+        tuple[str, ...] | None, PROPERTIES.adapt("It must be an @always. No other property is then searched.")
+    ] = None
     time: Annotated[float | None, TIME] = None
     memory: Annotated[int | None, MEMORY] = None
     search: Annotated[
@@ -55,6 +56,8 @@ class ProofRequest:
             "Proof", "integer", "Before the inductive step, check the invariants in up to N reachable states."
         ),
     ] = DEFAULT_SEARCH_STATES
+    accept: Annotated[tuple[str, ...], ACCEPT] = ()
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     infer: Annotated[
         bool,
@@ -69,6 +72,7 @@ class ProofRequest:
 
     def __post_init__(self) -> None:
         require_positive(self, "k", "search", "time", "memory")
+        check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
 
     @property
     def infers(self) -> bool:
@@ -135,7 +139,7 @@ class Proof(ModelOutcome):
 
     * proved: the invariants are inductive;
     * exhausted: they hold in all reachable states, and no induction has shown that;
-    * violation: a reachable state violates an invariant;
+    * violation: a run violates a property, with the given parameters or with `changed_params`;
     * gap: there is a `cti`;
     * domains: no counterexample was found, but some variable has too many values, or unboundedly many;
     * time, memory, interrupted, or Z3's reason for giving up.
@@ -150,7 +154,13 @@ class Proof(ModelOutcome):
     dropped: tuple[str, ...]
     """The lemmas that `houdini=True` has removed, because they are not inductive."""
     unchecked_properties: tuple[tuple[str, str], ...]
-    """(name, kind) of the model's other properties, which the proof does not cover."""
+    """(name, kind) of the model's other properties, which neither the proof nor a search covers."""
+    searched_properties: tuple[tuple[str, str], ...] = ()
+    """(name, kind) of those that cannot be proved, and that a search has checked with these parameters."""
+    search_sentence: str = ""
+    """What a search has found, if that decides: a violation, or why it did not finish those properties."""
+    changed_params: tuple[str, ...] = ()
+    """If there is a violation at another size than the given one: the names of the `params` that differ."""
     is_bounded: bool
     """Whether a @bound limits what is proved."""
     is_closed: bool
@@ -194,20 +204,7 @@ class Proof(ModelOutcome):
         return super().evidence if self.cti is None else (self.cti.finding, self.cti.trace)
 
     def sentence(self) -> str:
-        warning = self._describe_other_violation()
-        return f"{_format_headline(self)}; warning: {warning}" if warning else _format_headline(self)
-
-    def _describe_other_violation(self) -> str:
-        violation = self.inference and self.inference.violation
-        return (
-            inference_report.format_other_violation(violation) if violation and self.finding is None else ""
-        )
-
-    def _list_doubts_and_warnings(self) -> Iterable[Notice]:
-        """The verdict is about the given parameters, so even `strict` ignores a violation with others."""
-        yield from super()._list_doubts_and_warnings()
-        if warning := self._describe_other_violation():
-            yield Notice("warning", warning)
+        return _format_headline(self)
 
     def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:
         return _format_summary(self, verbose)
@@ -217,8 +214,9 @@ class Proof(ModelOutcome):
         return [*super()._describe_finding(), *advice]
 
     def account_rows(self) -> Iterator[tuple[str, str]]:
-        """Yield the assumptions only: `summary_rows` has the rest."""
-        return ((title, text) for title, text in super().account_rows() if title == "assumed")
+        """Yield the rows of the account, unless the proof has failed."""
+        if self.stop in ("proved", "exhausted") or self.has_searched_all:
+            yield from super().account_rows()
 
     def summary_lines(self) -> Iterator[str]:
         yield from super().summary_lines()
@@ -250,6 +248,7 @@ class Proof(ModelOutcome):
             "properties": list(self.properties),
             "lemmas": list(self.lemmas),
             "dropped": list(self.dropped),
+            "searched": dict(self.searched_properties),
             "unseen": dict(self.unchecked_properties),
             "is_bounded": self.is_bounded,
             "is_closed": self.is_closed,
@@ -272,17 +271,23 @@ class Proof(ModelOutcome):
 def _format_headline(proof: Proof) -> str:
     verb = "holds" if len(proof.properties) == 1 else "hold"
     claim = f"{join_with_and(proof.properties)} {verb}"
-    exceptions = format_exceptions(proof.failed_advisory)
+    if proof.finding is not None:
+        return _format_violation(proof)
+    if proof.search_sentence:
+        unfinished = join_with_and(name for name, _ in proof.unchecked_properties)
+        return f"{proof.model} is undecided: {claim}, but the search of {unfinished} did not finish"
+    if proof.stop in ("proved", "exhausted") and proof.account.open_doubts:
+        return f"{proof.model} is undecided: {proof.account.obstacle}"
     if proof.inference is not None and proof.free_parameters:
         scope = inference_report.format_scope(proof.inference)
-        return f"{proof.model} is proved for {scope}: {claim} in every state{exceptions}"
+        return f"{proof.model} is proved for {scope}: {claim} in every state"
     size = ", for these parameters" if proof.inference is not None and proof.inference.obstacle else ""
     if proof.verdict is Verdict.HOLDS and proof.stop == "proved":
         scope = " within its bound" if proof.is_bounded else ""
-        return f"{proof.model} is proved by induction{size}: {claim} in every state{scope}{exceptions}"
+        return f"{proof.model} is proved by induction{size}: {claim} in every state{scope}"
     if proof.holds_by_search:
         assert proof.base_case is not None
-        searched = f"{claim} in all its {plural(proof.base_case.states, 'state')}{exceptions}"
+        searched = f"{claim} in all its {plural(proof.base_case.states, 'state')}"
         if proof.verdict is Verdict.HOLDS:
             return f"{proof.model} is proved by search{size}: {searched}"
         reason = _format_stop(proof)
@@ -291,8 +296,6 @@ def _format_headline(proof: Proof) -> str:
         return f"{proof.model} is not proved by induction, although {searched}: {reason}"
     if proof.cti is not None:
         return f"{proof.model} is not proved: {_summarize_cti(proof.cti)}"
-    if proof.finding is not None:
-        return _format_violation(proof)
     return f"{proof.model} is undecided: {_format_stop(proof)}"
 
 
@@ -311,6 +314,10 @@ def _summarize_cti(cti: Cti) -> str:
 def _format_violation(proof: Proof) -> str:
     finding, trace = proof.finding, proof.trace
     assert finding is not None
+    if changed := {name: proof.params[name] for name in proof.changed_params}:
+        return f"{proof.search_sentence}, with {inference_report.format_parameters(changed)}"
+    if proof.search_sentence:
+        return proof.search_sentence
     steps = len(trace.steps) if trace is not None else 0
     after = f"after {plural(steps, 'step')}" if steps else "at the start"
     if finding.kind == "fault":
@@ -365,8 +372,11 @@ def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
         places = f"{plural(covered.slots, 'slot')} with {plural(covered.values, 'value')}"
         rules = f"{prefix}{plural(covered.rules, 'rule')}"
         yield "size", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
-    if proof.unchecked_properties:
-        yield "unchecked", ", ".join(f"{name} ({kind})" for name, kind in proof.unchecked_properties)
+    if proof.searched_properties and proof.finding is None:
+        names = ", ".join(f"{name} ({kind})" for name, kind in proof.searched_properties)
+        yield "not proved", f"{names}: searched with these parameters only, without a violation"
+    elif proof.search_sentence and proof.finding is None:
+        yield "search", proof.search_sentence
     if verbose:
         calls = f"{plural(proof.python_calls, 'Python call')}, {plural(proof.solver_queries, 'Z3 call')}"
         yield "cost", f"{format_duration(proof.seconds)}, {calls}"
@@ -383,6 +393,13 @@ def _format_search(proof: Proof, base_case: BaseCaseStats) -> str:
 
 def _advise(proof: Proof) -> Iterator[str]:
     """Yield what the user can do about a proof that has not succeeded by induction."""
+    if proof.changed_params:
+        options = join_with_and(format_option(name) for name in proof.changed_params)
+        yield f"if that size does not matter, give {options} yourself, or limit the values in `param(...)`"
+    if proof.finding is None and proof.search_sentence:
+        selection = " ".join(f"--property {name}" for name in proof.properties)
+        yield f"choose smaller parameters, allow more --time, or prove only the invariants: {selection}"
+        return
     if proof.finding is not None or proof.stop in ("proved", "interrupted"):
         return
     if proof.stop == "exhausted":

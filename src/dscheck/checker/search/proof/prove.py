@@ -1,58 +1,57 @@
 """`prove`: proves the invariants of a model. docs/design/provers.md has the order of its phases.
 
-The base case and the inductive step are repeated with fewer invariants if one fails that may be dropped:
+With `houdini=True`, the base case and the inductive step are repeated without a @lemma that fails. So the
+user can offer guesses, and the proof keeps those that are inductive together.
 
-* With `houdini=True`, any @lemma. So the user can offer guesses, and the proof keeps those that are inductive
-  together.
-* An advisory property.
+Only invariants are proved. The other properties are searched at the given size, as by `explore`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
+from math import isinf
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, with_precision
-from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
-from dscheck.checker.rules.audits.set_dependences import warn_of_order
+from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES
 from dscheck.checker.rules.audits.set_order import audit_set_order
 from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.counterexample import build_counterexample
-from dscheck.checker.search.diagnostics.accounting import (
-    describe_bounds,
-    describe_model,
-    find_unaudited,
-)
+from dscheck.checker.search.diagnostics.accounting import describe_bounds, describe_model
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
-from dscheck.checker.search.omissions import FAILED_ADVISORY, may_fail
 from dscheck.checker.search.outcome import find_origin
+from dscheck.checker.search.proof import further_searches
 from dscheck.checker.search.proof.automatic import AutomaticPhases
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSearch
 from dscheck.checker.search.proof.domains import Domains
-from dscheck.checker.search.proof.further_searches import is_conclusive, search_invariants
 from dscheck.checker.search.proof.induction import EncodedCti, Induction, InductionCounters
+from dscheck.checker.search.proof.inference_report import format_other_violation
 from dscheck.checker.search.proof.known_footprints import KnownFootprints
 from dscheck.checker.search.proof.proof import DEFAULT_SEARCH_STATES, Cti, Proof, ProofRequest, ProofStats
 from dscheck.checker.search.proof.solving import ProofAborted
 from dscheck.checker.search.proof.trace import build_cti_finding, build_cti_trace, list_in_flight
+from dscheck.checker.search.reports.headline import explain_undecided
 from dscheck.checker.search.request import model_parameters_first, resolve_model
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission, parse_accepted
 from dscheck.common.errors import ModelError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory
+from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck._engine import Report
+    from dscheck.checker.search.result import Result
 
 
 _AUDIT_SAMPLE_SIZE: Final = 200
@@ -66,7 +65,13 @@ and each costs a call. That can take minutes for a model with a few hundred stat
 """
 _MANY_NODES: Final = 12
 """With more, even the base case is slow. So it follows the proof, and then has the initial states only."""
+_LAST_SEARCH_SHARE: Final = 0.9
+"""Of the remaining time. The search must stop by itself, or the proof before it would be lost."""
 _PROGRESS_INTERVAL_SECONDS: Final = 0.2
+_OPEN_DOMAINS: Final = (
+    "the proof covers only the values seen in the base case: "
+    "limit unbounded variables with a @lemma or a @bound"
+)
 _RESERVED: Final = ("k", "houdini", "properties", "time", "memory", "search", "progress")
 """A keyword that is both one of these options and a parameter of the model is a TypeError.
 
@@ -86,8 +91,11 @@ def prove(
     time: float | None = None,
     memory: int | None = None,
     search: int = DEFAULT_SEARCH_STATES,
+    accept: str | Iterable[str] = (),
+    allow_vacuous: bool = False,
     strict: bool = False,
     infer: bool = True,
+    fixed: Collection[str] | None = None,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
     **params: Any,
@@ -96,7 +104,7 @@ def prove(
 
     It infers lemmas, and tries all values of the integer parameters, then the given values, then a search.
     `free_parameters` lists those for which any value is covered. After a proof by a complete search, `stop`
-    is "exhausted".
+    is "exhausted". The model's other properties are searched with the given values.
 
     Ctrl-C stops the proof and returns an undecided result whose `stop` is "interrupted", unless
     `raise_on_interrupt` is set.
@@ -105,13 +113,17 @@ def prove(
         model: a name or class, as in ``prove("two_phase_commit", nodes=12)``, or an instance.
         k: the depth of k-induction: the invariants are assumed in this many consecutive states.
         houdini: remove non-inductive lemmas until the rest are inductive.
-        properties: prove only these @always properties. Lemmas are always used.
+        properties: prove only these @always properties, and search no others. Lemmas are always used.
         time: stop, undecided, after this many seconds.
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         search: the state limit of the base case. A CTI is a real violation if this search reaches it.
-        strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
+        accept: the names of the doubts that do not prevent "holds", besides the model's `accepted_doubts`.
+        allow_vacuous: accept all doubts.
+        strict: report "undecided" instead of "holds" if an audit has only tested a sample.
         infer: if False, or with `k`, `houdini` or a lower `search`, use only the model's lemmas and the given
             parameters. A counterexample to induction then leaves it undecided, even after a complete search.
+        fixed: a violation with other values of these parameters does not count. Default: those that were
+            passed. A violation with other values of the rest is returned with these values as its `params`.
         raise_on_interrupt: on Ctrl-C, raise KeyboardInterrupt instead of returning. A reached limit still
             returns a result.
         progress: called periodically with the statistics so far.
@@ -131,19 +143,26 @@ def prove(
         ProofRequest,
         locals(),
         properties=None if properties is None else tuple(properties),
+        accept=parse_accepted(accept),
         memory=default_memory() if memory is None else memory,
     )
     budget = Budget(Limits(seconds=request.time, memory=request.memory))
+    kept = _select_fixed(resolved, fixed)
 
     def run() -> Proof:
-        return run_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
+        return run_precisely(lambda model: _Prover(model, request, kept, budget, progress).run(), resolved)
 
     return raise_if_interrupted(run) if raise_on_interrupt else run()
 
 
 class _Prover:
     def __init__(
-        self, model: Model, request: ProofRequest, budget: Budget, progress: Progress | None
+        self,
+        model: Model,
+        request: ProofRequest,
+        fixed: Collection[str],
+        budget: Budget,
+        progress: Progress | None,
     ) -> None:
         self._last_report_seconds = float("-inf")
         self._model, self._request, self._progress = model, request, progress
@@ -151,8 +170,8 @@ class _Prover:
         self._properties = _select_properties(model, translate_names(type(model), request.properties))
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped_lemmas: list[str] = []
-        self._failed: dict[str, str] = {}
-        """The advisory properties that were dropped, each with the reason."""
+        self._others = [] if request.properties is not None else _list_unproved(model, self._properties)
+        """The (name, kind) of the properties that only a search can check."""
         self._surroundings = Surroundings(model)
         self._counters = InductionCounters()
         self._discarded_calls = 0
@@ -161,7 +180,7 @@ class _Prover:
         self._base: BoundedSearch | None = None
         self._base_stats: BaseCaseStats | None = None
         self._domains: Domains | None = None
-        self._automatic = AutomaticPhases(model, request, self._report_progress)
+        self._automatic = AutomaticPhases(model, request, fixed, self._report_progress)
         self._has_searched_all = False
         self._is_set_order_audited = False
         self._is_prepared = False
@@ -191,14 +210,14 @@ class _Prover:
         return build_outcome()
 
     def _run_phases(self) -> Callable[[], Proof]:
-        """Run the base case and the inductive step. Return a function that builds the outcome."""
+        """Run the base case, the searches and the induction. Return a function that builds the outcome."""
         self._prepare()
-        may_infer = self._request.infers and bool(self._properties)
+        automatic, infers = self._automatic, self._request.infers
         is_large = len(self._model.layout.nodes) > _MANY_NODES
-        is_proved = may_infer and is_large and self._automatic.try_all_sizes(self._properties)
+        is_proved = infers and is_large and automatic.try_all_sizes(self._properties)
         report = self._check_base_case(1 if is_proved else self._request.search)
         if is_proved and report.finding is None:
-            return partial(self._build_proof, "proved")
+            return self._search_beside_inference()
         # This tests the runs of the base case, and further down those of the inductive step too.
         mode = "strict" if self._request.strict else "sample"
         self._system.audit_precision(report.trace, report.states, self._budget, mode)
@@ -208,11 +227,12 @@ class _Prover:
         self._has_searched_all = self._audit_complete_search()
         if self._has_searched_all and (violation := self._search_open_orders()):
             return violation
-        if may_infer and self._properties and (outcome := self._run_automatic_phases()):
+        # A small model is searched first: the later phases may use up the time, and still leave a proof.
+        if self._has_searched_all and (violation := self._search_given_size()):
+            return violation
+        if infers and (outcome := self._run_automatic_phases()):
             return outcome
-        has_open_orders = (
-            self._automatic.complete_search is None and self._system.dict_order_audit.open_labels
-        )
+        has_open_orders = automatic.complete_search is None and self._system.dict_order_audit.open_labels
         has_exact_search = self._has_searched_all and not has_open_orders
         try:
             cti = self._check_inductive_step()
@@ -232,32 +252,60 @@ class _Prover:
             return partial(self._report_cti, cti)
         if self._budget.is_expired:  # the audits may have left out some runs
             raise ProofAborted("time")
-        return partial(self._build_proof, "proved" if self._is_closed else "domains")
+        if not self._is_closed:
+            return partial(self._build_proof, "domains")
+        return self._search_others() or partial(self._build_proof, "proved")
 
     def _run_automatic_phases(self) -> Callable[[], Proof] | None:
         """Try all sizes, a longer search, and the given size. Return the outcome, if one of them decides."""
         automatic = self._automatic
         if automatic.try_all_sizes(self._properties):
-            return partial(self._build_proof, "proved")
-        while not self._has_searched_all:
-            result = automatic.search_longer(self._properties)
-            if (finding := result.finding) is None:
-                self._has_searched_all = automatic.complete_search is not None
-                break
-            if not self._drop_advisory([finding.name], FAILED_ADVISORY, has_raised=finding.kind == "fault"):
-                self._base_stats = BaseCaseStats(result.states, result.depth or 0, is_complete=False)
-                return partial(self._build_proof, "violation", finding=finding, trace=result.trace)
-            if not self._properties:
-                return None
-        automatic.search_larger_sizes(self._properties)
+            return self._search_beside_inference()
+        if violation := self._search_given_size():
+            return violation
+        self._has_searched_all |= automatic.complete_search is not None
+        if violation := self._search_other_sizes():
+            return violation
         if not self._has_searched_all and automatic.try_given_size(self._properties):
-            return partial(self._build_proof, "proved")
+            return self._search_others() or partial(self._build_proof, "proved")
         return None
+
+    def _search_beside_inference(self) -> Callable[[], Proof]:
+        """Search what such a proof leaves open: other properties, and parameters that are not free."""
+        return self._search_others() or self._search_other_sizes() or partial(self._build_proof, "proved")
+
+    def _search_given_size(self) -> Callable[[], Proof] | None:
+        """Search once, as `explore` does, and return the outcome if there is a violation."""
+        if self._automatic.search is not None:
+            return None
+        return self._adopt_violation(self._automatic.search_given_size(self._properties))
+
+    def _search_others(self) -> Callable[[], Proof] | None:
+        """Search the properties that cannot be proved. With a time limit, all of the rest is for them."""
+        if not _need_search(self._others) or self._has_searched_others:
+            return None
+        if not (seconds := self._budget.seconds_left) or isinf(seconds):
+            return self._search_given_size()
+        return self._adopt_violation(
+            self._automatic.search_given_size(self._properties, _LAST_SEARCH_SHARE * seconds)
+        )
+
+    @property
+    def _has_searched_others(self) -> bool:
+        result = self._automatic.search
+        return result is not None and result.is_finished and not result.unchecked_liveness
+
+    def _search_other_sizes(self) -> Callable[[], Proof] | None:
+        result = self._automatic.search_other_sizes(self._properties)
+        return None if result is None else self._adopt_violation(result)
+
+    def _adopt_violation(self, result: Result) -> Callable[[], Proof] | None:
+        return None if result.finding is None else partial(self._report_search, result)
 
     def _search_open_orders(self) -> Callable[[], Proof] | None:
         """Look for a violation with the orders of keys that the audit has not tried."""
         audit, seconds = self._system.dict_order_audit, self._budget.seconds_left
-        if not audit.open_labels or not self._properties or seconds == 0:
+        if not audit.open_labels or seconds == 0:
             return None
         from dscheck.checker.search.ordered_search import MIN_STATES, is_message_label
 
@@ -266,20 +314,18 @@ class _Prover:
             variables = frozenset(label for label in audit.open_labels if not is_message_label(label))
             model, limit = with_precision(model, Precision(variables)), MIN_STATES
         limits = {"states": limit, "time": seconds, "memory": self._request.memory}
-        result = search_invariants(model, self._properties, auto_walks=False, **limits)
-        if result.finding is not None:
-            return partial(self._build_proof, "violation", finding=result.finding, trace=result.trace)
-        if is_conclusive(result, model):
+        result = further_searches.search(model, self._properties, auto_walks=False, **limits)
+        if result.finding is None and further_searches.is_conclusive(result):
             audit.close()
-        return None
+        return self._adopt_violation(result)
 
     def _audit_set_order(self, report: Report, budget: Budget) -> None:
         mode = "strict" if self._request.strict else "sample"
-        self._system.set_order_undecided = audit_set_order(self._system, report, None, budget, mode)
+        audit_set_order(self._system, report, None, budget, mode)
         self._is_set_order_audited = not budget.is_expired
 
     def _check_base_case(self, states: int) -> Report:
-        """Run the bounded search. Search again after dropping a violated lemma or advisory property."""
+        """Run the bounded search. Search again after dropping a violated lemma."""
         request = self._request
         while True:
             # k-induction assumes k consecutive valid states, so the search covers at least k - 1 steps.
@@ -289,10 +335,7 @@ class _Prover:
             if report.finding is None:
                 return report
             kind, tree, _ = report.finding
-            names = [self._system.instances[tree].name]
-            has_raised = kind == "fault"
-            has_dropped = kind == "always" and self._drop_lemmas(names)
-            if not (has_dropped or self._drop_advisory(names, FAILED_ADVISORY, has_raised=has_raised)):
+            if not (kind == "always" and self._drop_lemmas([self._system.instances[tree].name])):
                 return report
             self._discarded_calls += self._system.python_calls
             self._prepare()
@@ -324,22 +367,8 @@ class _Prover:
         self._lemmas = [name for name in self._lemmas if name not in lemmas]
         return bool(lemmas)
 
-    def _drop_advisory(self, names: Collection[str], reason: str, *, has_raised: bool = False) -> bool:
-        """Drop the advisory properties among `names`. Return whether there were any.
-
-        Properties that the user has selected are never dropped. With `has_raised`, the property has raised an
-        exception instead of being false; then any inherited property that a later revision added is dropped.
-        """
-        if self._request.properties is not None:
-            return False
-        failed = (name for name in self._properties if name in names)
-        dropped = [name for name in failed if may_fail(self._model, name, has_raised=has_raised)]
-        self._failed |= dict.fromkeys(dropped, reason)
-        self._properties = [name for name in self._properties if name not in dropped]
-        return bool(dropped)
-
     def _check_inductive_step(self) -> EncodedCti | None:
-        """Return a CTI, if there is one. Try again after dropping violated lemmas or advisory properties.
+        """Return a CTI, if there is one. Try again after dropping violated lemmas.
 
         A dropped invariant is no longer assumed either, so others may fail in the next attempt. The base case
         need not be repeated: it holds for any subset of the invariants.
@@ -360,8 +389,7 @@ class _Prover:
                 self._on_query,
             ).run()
             violated = {instances[tree].name for tree in cti.violated} if cti is not None else set()
-            has_dropped = self._drop_lemmas(violated)
-            if not (self._drop_advisory(violated, "advisory, and not inductive") or has_dropped):
+            if not self._drop_lemmas(violated):
                 return cti
 
     def _report_violation(self, report: Report) -> Proof:
@@ -369,6 +397,20 @@ class _Prover:
             self._system, report, seconds=self._budget.seconds_left, minimize=False
         )
         return self._build_proof("violation", finding=counterexample.finding, trace=counterexample.trace)
+
+    def _report_search(self, result: Result) -> Proof:
+        """Report the violation that a search has found, with the parameters of that search."""
+        return replace(
+            self._build_proof("violation", finding=result.finding, trace=result.trace),
+            params=result.params,
+            changed_params=tuple(
+                name for name, value in result.params.items() if value != self._model.params.get(name)
+            ),
+            search_sentence=result.sentence(),
+            base_case=BaseCaseStats(result.states, result.depth or 0, is_complete=False),
+            notes=result.notes,
+            folds_rounds=result.folds_rounds,
+        )
 
     def _report_cti(self, cti: EncodedCti) -> Proof:
         """Report a CTI, or a real violation if the base case reached its first state."""
@@ -397,30 +439,26 @@ class _Prover:
             cti = cti if self._lemmas else None  # it shows what the user's lemmas lack
         inferred = self._automatic.proof
         domains = self._domains if self._domains is not None else Domains(())
-        account = self._build_account()
-        verdict = _decide_verdict(stop, finding, account)
-        selected = (*self._properties, *self._lemmas)
         has_searched_all = self._has_searched_all and finding is None
+        searched = self._others if self._has_searched_others else []
+        unchecked = [one for one in _list_unproved(self._model, self._properties) if one not in searched]
+        search_sentence = ""
+        if stop in ("proved", "exhausted") and _need_search(self._others) and not searched:
+            search = self._automatic.search
+            search_sentence = (
+                "there was no time for a search" if search is None else explain_undecided(search)
+            )
+        account = self._build_account(unchecked)
+        if finding is None and (stop in ("proved", "exhausted") or has_searched_all):
+            account += self._account_for_proof(searched)
+        is_complete = stop in ("proved", "exhausted") and not search_sentence
         lemmas = (
             self._lemmas if inferred is None else [one for one in self._lemmas if one in inferred.own_lemmas]
         )
-        is_proved = verdict is Verdict.HOLDS or has_searched_all
-        mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
-        of_order = list(warn_of_order(self._system.set_order_dependences)) if self._is_prepared else []
-        if verdict is Verdict.HOLDS and not self._is_set_order_audited and inferred is None:
-            of_order.append("the audit stopped early, before it had tested the order of sets")
-        doubts = [*(Doubt(text, name="set-order") for text in of_order), *mistakes]
-        if not (self._is_closed or has_searched_all):
-            reason = "the proof covers only the values seen in the base case"
-            doubts.append(
-                Doubt(reason, "limit unbounded variables with a @lemma or a @bound", name="open-domains")
-            )
-        if finding is None:
-            account += Account(untested=tuple(doubts), strict=self._request.strict) + describe_model(
-                self._model
-            )
+        is_open_ended = finding is None and not (self._is_closed or has_searched_all)
         return Proof(
-            verdict=verdict,
+            verdict=_decide_verdict(finding, account, is_complete=is_complete),
+            notes=(_OPEN_DOMAINS,) if is_open_ended else (),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
@@ -429,8 +467,9 @@ class _Prover:
             properties=tuple(self._properties),
             lemmas=tuple(lemmas),
             dropped=tuple(self._dropped_lemmas),
-            failed_advisory=tuple(self._failed),
-            unchecked_properties=tuple(_list_unchecked(self._model, self._properties)),
+            searched_properties=tuple(searched),
+            unchecked_properties=tuple(unchecked),
+            search_sentence=search_sentence,
             is_bounded=bool(self._model.declared("bound")) and inferred is None,
             is_closed=self._is_closed,
             has_searched_all=has_searched_all,
@@ -452,40 +491,58 @@ class _Prover:
             seconds=self._budget.elapsed(),
         )
 
-    def _build_account(self) -> Account:
-        """If the base case has no state within the model's @bound, the proof is vacuous: nothing counts as
-        checked."""
+    def _build_account(self, unchecked: Sequence[tuple[str, str]]) -> Account:
+        """If the base case has no state within the model's @bound, nothing counts as checked."""
+        request, inferred = self._request, self._automatic.proof
         states = self._base_stats.states if self._base_stats is not None else 0
-        unchecked = _list_unchecked(self._model, [*self._properties, *self._failed])
-        names = [f"{name} ({kind})" for name, kind in unchecked]
-        remedy = "name the invariants to prove with --property, and check the rest with explore"
-        is_selection = self._request.properties is not None
-        omission = Omission(
-            ", ".join(names), len(names), "not part of the proof", remedy, ignored=is_selection
-        )
-        left_out = [omission] if names else []
-        for name, reason in self._failed.items():
-            left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
-        inferred = self._automatic.proof
-        # The translation accepts no hidden state, and covers every order of a set or dict.
-        needs_audits = self._is_prepared and inferred is None
-        unaudited = tuple(find_unaudited(self._system)) if self._request.strict and needs_audits else ()
         checked = self._counters.checked if inferred is None else inferred.rules
-        assumptions = (
-            *(describe_bounds(self._model) if inferred is None else inferred.provisos),
-            *(self._system.list_assumptions() if needs_audits else ()),
-        )
+        names = ", ".join(f"{name} ({kind})" for name, kind in unchecked)
+        reason = "not searched" if request.properties is None else "not selected"
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", checked)) if states else (),
-            left_out=tuple(left_out),
-            untested=unaudited
-            if self._properties
-            else (Doubt("all its invariants are advisory, and failed"),),
-            assumptions=(
-                *assumptions,
-                *(one for one in self._automatic.assumptions if one not in assumptions),
-            ),
+            left_out=(Omission(names, len(unchecked), reason, ignored=True),) if unchecked else (),
+            assumptions=tuple(describe_bounds(self._model)) if inferred is None else inferred.provisos,
+            accepted=request.accept,
+            allow_vacuous=request.allow_vacuous,
+            strict=request.strict,
         )
+
+    def _account_for_proof(self, searched: Sequence[tuple[str, str]]) -> Account:
+        """Return the doubts and the assumptions that matter if there is no violation."""
+        automatic = self._automatic
+        account = describe_model(self._model) + Account(untested=tuple(self._find_doubts()))
+        # The translation accepts no hidden state, and covers every order of a set or dict.
+        if automatic.proof is None:
+            account += self._system.build_audit_account()
+        if (search := automatic.search) is None or not search.is_finished:
+            return account
+        # A proof by induction does not rest on the search, which then only shows slips in the model.
+        is_needed = bool(searched) or (automatic.proof is None and automatic.complete_search is not None)
+        if not is_needed:
+            return account + Account(untested=tuple(_list_model_doubts(search)))
+        known = {omission.name for omission in account.left_out}
+        if (
+            self._request.properties is not None
+        ):  # the proof itself lists the properties that are not selected
+            known.add("")
+        return account + Account(
+            left_out=tuple(one for one in search.account.left_out if one.name not in known),
+            assumptions=search.account.assumptions,
+            untested=search.account.untested,
+        )
+
+    def _find_doubts(self) -> Iterator[Doubt]:
+        automatic = self._automatic
+        has_searched = automatic.search is not None and automatic.search.is_finished
+        if not has_searched:
+            selected = (*self._properties, *self._lemmas)
+            yield from find_mistakes_in_source(self._system, selected, is_complete=False)
+        if not (self._is_set_order_audited or automatic.proof or has_searched):
+            reason = "the audit stopped early, before it had tested the order of sets"
+            yield Doubt(reason, "raise the limits", name="audit-stopped")
+        if violation := automatic.unconfirmed:
+            reason = f"{format_other_violation(violation)}, but no search has found that run in time"
+            yield Doubt(reason, "explore that size, or fix the parameters", name="other-size")
 
     @property
     def _is_closed(self) -> bool:
@@ -529,15 +586,35 @@ def _select_properties(model: Model, selected: Collection[str] | None) -> list[s
     return invariants if selected is None else [name for name in invariants if name in selected]
 
 
-def _list_unchecked(model: Model, properties: Collection[str]) -> list[tuple[str, str]]:
+def _select_fixed(model: Model, names: Collection[str] | None) -> Collection[str]:
+    if names is None:
+        return model._given_parameters
+    listed = [names] if isinstance(names, str) else list(names)
+    if unknown := [name for name in listed if name not in model.params]:
+        raise ModelError(
+            f"fixed: {model} has no parameter {unknown[0]!r}. {suggest(unknown[0], model.params)}"
+        )
+    return listed
+
+
+def _list_unproved(model: Model, properties: Collection[str]) -> list[tuple[str, str]]:
     """Return (name, kind) of the properties that the proof does not cover."""
-    kinds = (*SAFETY, *LIVENESS)
-    declared = [(method.name, f"@{kind}") for kind in kinds for method in model.declared(kind)]
+    declared = [(method.name, f"@{kind}") for kind in PROPERTIES for method in model.declared(kind)]
     ends = [("no deadlock", "@ends")] if any(not end.is_implicit for end in model.declared("ends")) else []
     return [(name, kind) for name, kind in declared if name not in properties] + ends
 
 
-def _decide_verdict(stop: str, finding: Finding | None, account: Account) -> Verdict:
+def _need_search(properties: Iterable[tuple[str, str]]) -> bool:
+    """A goal only shows that a size is large enough, so a proof for a huge one does not wait for it."""
+    return any(kind != "@sometimes" for _, kind in properties)
+
+
+def _list_model_doubts(search: Result) -> Iterator[Doubt]:
+    """Yield the doubts of a search, except those about its own audits."""
+    return (doubt for doubt in search.account.untested if doubt not in search.audit_account.untested)
+
+
+def _decide_verdict(finding: Finding | None, account: Account, *, is_complete: bool) -> Verdict:
     if finding is not None:
         return Verdict.INVALID if finding.kind == "fault" else Verdict.VIOLATED
-    return account.verdict(complete=stop in ("proved", "exhausted"))
+    return account.verdict(complete=is_complete)
