@@ -66,12 +66,12 @@ def check_conformance(
 
     walker.system.audit_precision((), walker.paths.run_count, Budget(Limits()))
     try:
-        driver.finish()
+        account = driver.finish()
     except DriverError as error:
         headline = f"{driver.name} failed after {plural(comparison.counts['run'], 'run')} of {walker.model}"
         return build_result(walker.model, Verdict.VIOLATED, headline, reasons=error.details)
 
-    account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
+    account += account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
     account += walker.system.build_audit_account()
     verdict, model = account.verdict(complete=True), walker.model
     headline = account.qualify(

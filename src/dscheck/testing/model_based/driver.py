@@ -19,6 +19,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, Final
 
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.testing.model_based.json_values import matches_in_any_order, to_json
@@ -88,8 +89,9 @@ class Driver(ABC):
     def format(self, value: Any) -> str:
         """Format a value of the model or the adapter as the adapter would write it."""
 
-    def finish(self) -> None:  # noqa: B027 - most drivers have nothing to end
-        """End a test in which all runs passed."""
+    def finish(self) -> Account:
+        """End a test in which all runs passed, and return what that could not check."""
+        return Account()
 
 
 @dataclass(frozen=True)

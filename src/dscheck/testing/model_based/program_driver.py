@@ -21,6 +21,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from dscheck.checker.traces.itf_values import name_arguments
+from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import format_duration, shorten
 from dscheck.common.platforms import require_posix
 from dscheck.testing.model_based.driver import CRASHED, DIFFERS, HANGS, Driver, DriverError, ProtocolError
@@ -30,6 +31,7 @@ from dscheck.testing.model_based.walker import Call, Guard, ModelWalker, StateKe
 
 _MAX_WIDTH: Final = 300
 _MAX_NESTING: Final = 100
+_MAX_EXIT_SECONDS: Final = 10
 _EARLIER_LINES: Final = 40
 _EXPECTED: Final = {
     "reset": "{}",
@@ -65,16 +67,23 @@ class ProgramDriver(Driver):
         if process is not None:
             process.close(wait=wait)
 
-    def finish(self) -> None:
+    def finish(self) -> Account:
         """End the process. A failing exit status is a finding, since race detectors report by it."""
         if (process := self._process) is None:
-            return
+            return Account()
+        seconds = min(self._timeout, _MAX_EXIT_SECONDS)
         try:
-            if failure := process.end_input():
+            if failure := process.end_input(seconds):
+                process.refuse_denied_write()
                 stderr = _quote_stderr([*self._earlier_stderr, *process.read_stderr()])
                 raise DriverError(CRASHED, f"{self.name} {failure} at the end of its input", *stderr)
+        except TimeoutError:
+            reason = f"it still ran {format_duration(seconds)} after the end of its input"
+            omission = Omission("its exit status", 1, reason, "let it exit there", name="exit-status")
+            return Account(left_out=(omission,))
         finally:
             self.close(wait=False)
+        return Account()
 
     @contextmanager
     def open_run(self, start: StateKey) -> Iterator[None]:
@@ -86,6 +95,7 @@ class ProgramDriver(Driver):
             self._request("reset", state=to_json(self._walker.decode_variables(start)))
             yield
         except DriverError as error:
+            process.refuse_denied_write()
             details = [*error.details, *_quote_stderr(process.read_stderr())]
             if error.kind != DIFFERS:  # the process has crashed or hangs, so the next run needs a new one
                 self.close(wait=False)
