@@ -115,9 +115,9 @@ def _list_flags(request: SweepRequest, cell: SweepCell) -> list[str]:
     # Decimal avoids exponents such as 1e-05, which `--time` does not accept.
     flags = [f"--{name}={Decimal(str(value)):f}" for name, value in limits.items() if value is not None]
     flags += (f"{qualify_flag('--accept')}={name}" for name in request.accept)
-    if request.allow_vacuous:
+    # A mutant that no property catches must fail the sweep, so no doubt may leave it undecided.
+    if request.allow_vacuous or cell.is_mutant:
         flags.append(qualify_flag("--allow-vacuous"))
-    # A mutant that holds must fail the sweep. With --strict, a sample could make it undecided instead.
     if request.strict and not cell.is_mutant:
         flags.append(qualify_flag("--strict"))
     return flags

@@ -177,10 +177,11 @@ class SweepTable:
 
 
 def _list_notices(cell: SweepCell, result: dict[str, Any]) -> list[Notice]:
-    """Return the notices of one search. A caught mutant has done its job, and so has none."""
+    """Return the notices of one search. A caught mutant has none, and no mutant's doubts matter."""
     if cell.is_mutant and result["verdict"] == Verdict.VIOLATED.value:
         return []
-    return [Notice.from_json(data) for data in result.get("notices", ())]
+    notices = map(Notice.from_json, result.get("notices", ()))
+    return [notice for notice in notices if not (cell.is_mutant and notice.is_doubt)]
 
 
 def _get_account(result: dict[str, Any]) -> Account:
