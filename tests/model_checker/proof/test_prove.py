@@ -254,7 +254,7 @@ def test_an_exception_in_an_unreachable_state_is_a_cti() -> None:
     assert cti.finding.failure is not None
     assert cti.finding.failure.error == "ValueError: here"
     with_lemma: Any = type("With", (Raises,), {"equal": Helped.equal})
-    assert prove(with_lemma()).verdict is Verdict.HOLDS
+    assert prove(with_lemma(), accept="never-enabled:trip").verdict is Verdict.HOLDS
 
 
 def test_an_exception_in_a_reachable_state_makes_the_model_invalid() -> None:

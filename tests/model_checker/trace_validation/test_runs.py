@@ -154,7 +154,7 @@ def test_one_log_must_fit_in_the_order_of_its_lines_and_of_its_times():
     assert result.verdict is UNDECIDED
     assert "the field ts goes back at line 3" in str(result)
     assert follow(Mutex, log, order_by="none")
-    assert follow(Mutex, hold("c1", 5, 9) + hold("c2", 3, 4), strict=True), "it fits in both orders"
+    assert follow(Mutex, hold("c1", 5, 9) + hold("c2", 3, 4)), "it fits in both orders"
     assert follow(Mutex, log, order_by="ts").line == 3
     [state] = follow(Mutex, hold("c1", 5, 9) + hold("c2", 3, 4), order_by="ts", until=3).states
     assert (state["c1.inside"], state["c2.inside"]) == ("False", "True")

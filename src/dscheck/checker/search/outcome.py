@@ -81,7 +81,6 @@ class ModelOutcome(Outcome):
     """The coverage, omissions and assumptions behind the verdict."""
     notes: tuple[str, ...] = ()
     """Remarks that help with a result that is no pass, such as a variable that kept growing."""
-    failed_advisory: tuple[str, ...] = ()
     shows_states: bool = False
     """Whether the report is verbose, and so has the full first and last state of the trace."""
     folds_rounds: bool = False

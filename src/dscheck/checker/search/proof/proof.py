@@ -374,7 +374,7 @@ def _format_summary(proof: Proof, verbose: bool) -> Iterator[tuple[str, str]]:
         yield "size", f"{plural(covered.footprints, 'footprint')}, {rules}; {places}"
     if proof.searched_properties and proof.finding is None:
         names = ", ".join(f"{name} ({kind})" for name, kind in proof.searched_properties)
-        yield "not proved", f"{names}: searched with these parameters only, without a violation"
+        yield "unproved", f"{names}: searched with these parameters only, without a violation"
     elif proof.search_sentence and proof.finding is None:
         yield "search", proof.search_sentence
     if verbose:
