@@ -114,8 +114,8 @@ def main() -> None:
                     f"| {name} | {setting} | {expected.value} | {result.verdict.value} | {counts} |",
                     flush=True,
                 )
-                for warning in result.account.warnings:
-                    log(f"warning: {warning}")
+                for doubt in result.account.doubts:
+                    log(f"doubt: {doubt}")
                 if result.verdict is not expected:
                     log(result.sentence())
                     is_wrong = True

@@ -45,7 +45,7 @@ def test_failure_survives_another_writer(files, mode, truncates):
         os.truncate(path, 0)
     reader = read(files)
     assert reader.failure
-    assert (reader.counts.invariants, reader.account.untested) == ({'always "m"': 2}, ())
+    assert (list(reader.counts.invariants.values()), reader.account.untested) == ([2], ())
 
 
 def test_file_may_be_deleted_and_created_again(files):
@@ -53,7 +53,7 @@ def test_file_may_be_deleted_and_created_again(files):
     path.write_bytes(SUCCESS)
     path.unlink()
     path.write_bytes(FAILURE)
-    assert read(files).counts.invariants == {'always "m"': 2}
+    assert list(read(files).counts.invariants.values()) == [2]
 
 
 def test_without_leases_an_emptied_file_is_read_again_and_is_a_doubt(files, monkeypatch):

@@ -120,7 +120,7 @@ SUPPRESS = "import contextlib, unittest\nwith contextlib.suppress(Exception): "
 def test_check_without_effect_is_a_doubt(tmp_path, body, text):
     assertions = load(tmp_path, body)
     assertions.act(None)
-    assert text in assertions.count().doubts[0].reason
+    assert text in (*assertions.build_account().doubts, *assertions.count().doubts)[0].reason
 
 
 @pytest.mark.slow
@@ -206,7 +206,7 @@ def repeat(folder, data, body, replies):
     client = SimpleNamespace(session=SimpleNamespace(errors=()), handle_error=lambda _: None, read=read)
     with use_runtime(Clock()):
         assertions.await_all(client, 0)
-    return [doubt.reason for doubt in assertions.count().doubts if not doubt.is_vacuity]
+    return [doubt.reason for doubt in assertions.build_account().doubts]
 
 
 @pytest.mark.sampled(6)
@@ -271,8 +271,8 @@ def test_eventual_check_shows_its_last_progress(tmp_path):
     ],
 )
 def test_check_that_nothing_can_call_is_a_doubt(tmp_path, body, decorator, is_doubt):
-    doubts = load(tmp_path, body, f"{decorator}def check(self, client): assert client").count().doubts
-    assert ("nothing calls `check`" in doubts[0].reason) == is_doubt
+    doubts = load(tmp_path, body, f"{decorator}def check(self, client): assert client").build_account().doubts
+    assert [doubt.name for doubt in doubts] == (["never-called:check"] if is_doubt else [])
 
 
 def test_mistaken_eventual_check_is_refused(tmp_path):
@@ -415,11 +415,11 @@ def test_workload_that_a_built_in_one_replaces_is_named(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("processes", ["1", "2"])
-def test_caught_assertion_is_a_warning_beside_a_detected_type(tmp_path, processes):
+def test_caught_assertion_is_a_doubt_beside_a_detected_type(tmp_path, processes):
     body = "with client.call('write', 5): pass\n" + RETRIED.replace("charge", "read")
     options = ("--for", "0.01s", "--processes", processes, "--verify", "--into", str(tmp_path / "run"))
     result = dscheck("record", write(tmp_path, body, UNTYPED), "--rate", "500", *options)
-    assert (result.exit_code, "its error was caught" in result.output) == (0, True), result.output
+    assert (result.exit_code, "its error was caught" in result.output) == (3, True), result.output
 
 
 @pytest.mark.sampled(2)
@@ -500,5 +500,9 @@ def test_reports_of_programs(data, expected, size):
     reader = ProgramAssertions()
     for start in range(0, len(data), size):
         reader.add("api", data[start : start + size])
-    results = [reader.failure or "", *reader.counts.list_warnings(), *reader.account.doubts]
+    results = [
+        reader.failure or "",
+        *(one.reason for one in reader.counts.find_unreached()),
+        *reader.account.doubts,
+    ]
     assert re.fullmatch(expected, "".join(map(str, results)), re.DOTALL)

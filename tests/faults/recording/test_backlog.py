@@ -48,10 +48,9 @@ def test_slow_worker_passes_unless_it_loses_a_job(tmp_path, body):
         work_off(tmp_path, body, lost=1)
 
 
-@pytest.mark.parametrize(("idle", "has_warning"), [(0, False), (25, True)])
-def test_idle_worker_is_no_backlog(tmp_path, idle, has_warning):
-    warnings = work_off(tmp_path, COUNTED, seconds=1, idle=idle).warnings
-    assert any("without visible progress" in warning for warning in warnings) == has_warning
+@pytest.mark.parametrize(("idle", "names"), [(0, []), (25, ["late:done"])])
+def test_idle_worker_is_no_backlog(tmp_path, idle, names):
+    assert [doubt.name for doubt in work_off(tmp_path, COUNTED, seconds=1, idle=idle).doubts] == names
 
 
 def test_check_without_values_allows_for_the_calls_and_for_an_outage(tmp_path):

@@ -75,7 +75,7 @@ def test_a_plan_supplies_the_faults_and_the_options_that_are_not_given(saved: Pa
 def test_replay_names_the_command_that_a_plan_lacks(saved: Path) -> None:
     completed = dscheck("replay", saved)
     assert completed.exit_code == 4
-    assert "--verify --fault-command crash:minority INJECT HEAL" in completed.output
+    assert "--fault-command crash:minority INJECT HEAL" in completed.output
 
 
 @pytest.mark.sampled(5)

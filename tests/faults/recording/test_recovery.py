@@ -138,7 +138,7 @@ def test_writes_that_the_last_fault_loses_are_found(record, workload: str) -> No
 def test_one_client_finds_the_leader(record, workload: str) -> None:
     system = build_system("follower", "follower", "leader")
     result = verify(record(system, workload, clients=1, faults=("pause",)))
-    assert (result.verdict, result.history.account.warnings) == (Verdict.HOLDS, ())
+    assert (result.verdict, result.history.account.left_out) == (Verdict.HOLDS, ())
 
 
 @pytest.mark.slow
@@ -492,7 +492,7 @@ def test_calls_that_time_out_while_the_clients_stop_leave_no_doubt(tmp_path: Pat
     monkeypatch.setattr(RealLoad, "stop", stop_during_calls)
     run = Run(database=Sqlite, workload=Interrupted(2), seconds=0, clients=3)
     account = read(run.record(tmp_path / "run")).account
-    assert (account.doubts, [text for text in account.warnings if "ignored" in text]) == ((), [])
+    assert (account.doubts, account.left_out) == ((), ())
 
 
 @pytest.mark.slow

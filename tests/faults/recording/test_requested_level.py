@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -147,7 +148,7 @@ def test_a_level_that_was_not_promised_is_named_if_it_is_given_up(monkeypatch: p
     history = build_sequential(*steps, (0, "read", None, 1999 % 3))
     result = check_run(history, system, "fast")
     assert result.sentence().endswith("is read-your-writes (linearizable was given up)")
-    assert result.level_result("linearizable").warnings == ()  # one would fail a strict check
+    assert replace(result.account, strict=True).doubts == ()
     assert check_run(history, system, "fast", "read-your-writes").given_up_levels == ()
 
 

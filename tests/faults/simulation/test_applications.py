@@ -600,7 +600,7 @@ def test_a_load_that_the_user_has_set_is_all_that_counts(check, record):
 
 @pytest.mark.slow
 @supervised
-def test_an_assertion_that_errors_swallows_gets_a_warning(record):
+def test_errors_does_not_hide_an_assertion_of_the_system(record):
     code = """
 def generate(self, node, generate=Office.generate):
     assert (ticket := generate(self, node)) != 2
@@ -608,4 +608,4 @@ def generate(self, node, generate=Office.generate):
 
 Office.errors, Office.generate = (Exception,), generate
 """
-    expect(record(*SIMULATED, "--strict", code=code), 3, "counted as a failed request")
+    expect(record(*SIMULATED, code=code), 4, "an assertion of the system failed")

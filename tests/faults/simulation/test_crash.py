@@ -392,8 +392,20 @@ def test_a_limit_on_points_cannot_be_accepted(folder):
 
 
 @slow
-def test_a_check_that_cannot_fail_gets_a_warning(folder):
-    assert "passes even in an empty folder" in run("echo new > a", "true", "kill").account.warnings[0]
+def test_a_check_that_cannot_fail_is_a_doubt(folder):
+    result = run("echo new > a", "true", "kill")
+    assert (result.verdict, "passes even in an empty folder" in result.sentence()) == (
+        Verdict.UNDECIDED,
+        True,
+    )
+    assert run("echo new > a", "true", "kill", accept="weak-check")
+
+
+@pytest.mark.slow
+def test_a_check_may_allow_that_a_new_file_is_absent(folder):
+    script = "echo new > b.tmp; mv b.tmp b"
+    assert run(script, "test ! -e b || grep -q new b", "kill")
+    assert [doubt.name for doubt in run(script, "test ! -e missing", "kill").account.doubts] == ["weak-check"]
 
 
 def test_the_ends_of_a_long_loop_and_the_rare_operations_are_chosen():

@@ -163,9 +163,12 @@ def test_the_check_sees_the_private_home_as_it_was_at_the_point(folder):
     script = "mkdir ~/.config/tool; echo new >> ~/.toolrc; rm ~/.gone; : > b"
     is_new = "test -d ~/.config/tool && grep -q new ~/.toolrc && test ! -e ~/.gone"
     result = run(script, f"grep -q old a ~/.toolrc && if test -e b; then {is_new}; else test -e ~/.gone; fi")
-    assert result.verdict is Verdict.HOLDS
-    assert result.account.warnings == (
-        "the command writes ~/.toolrc in a private home, which no fault damages",
+    assert (result.verdict, [doubt.name for doubt in result.account.doubts]) == (
+        Verdict.UNDECIDED,
+        ["home-writes"],
+    )
+    assert result.sentence().endswith(
+        "the command writes ~/.toolrc in a private home, which no fault damages"
     )
     assert list_tree(Path("home")) == {".toolrc": "old\n", ".gone": ""}
 
@@ -199,7 +202,7 @@ def test_the_name_of_the_folder_stays_a_program_or_a_word(folder):
     ).check()
     result = run("echo sed > b; mv b a", "grep -qx -e old -e sed a", folder="sed").check()
     assert result.account.guesses == ()
-    assert "if it means the folder, write ./sed" in result.account.warnings[0]
+    assert "if it means the folder, write ./sed" in result.account.assumptions[0]
 
 
 @pytest.mark.sampled(ci=3)

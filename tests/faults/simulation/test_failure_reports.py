@@ -155,7 +155,7 @@ def test_node_that_does_not_recover_is_named_with_its_log() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("function", "ok", "unknown", "warns"),
+    ("function", "ok", "unknown", "is_doubt"),
     [
         ("write", 3, 40, True),
         ("enqueue", 3, 40, True),
@@ -165,13 +165,13 @@ def test_node_that_does_not_recover_is_named_with_its_log() -> None:
         ("dequeue", 3, 40, False),
     ],
 )
-def test_few_acknowledged_writes_give_a_warning(function: str, ok: int, unknown: int, warns: bool) -> None:
+def test_few_acknowledged_writes_are_a_doubt(function: str, ok: int, unknown: int, is_doubt: bool) -> None:
     summary = tally.Summary(seed=0, status="passed")
     summary.statistics.outcomes.update({function: Counter(ok=ok, unknown=unknown), "read": Counter(ok=50)})
     runs = tally.Tally()
     runs.add(summary)
     with trial.open_runner(run(Echo, rate=1)._setup) as runner:
-        assert ("only 3 of 43 writes succeeded" in "".join(runs.build_account(runner).warnings)) == warns
+        assert ("few-writes" in [doubt.name for doubt in runs.build_account(runner).doubts]) == is_doubt
 
 
 @pytest.mark.slow

@@ -272,9 +272,9 @@ def test_failure_after_a_direct_read_names_the_fix(record):
 @pytest.mark.exhaustive
 @supervised
 @both_modes
-def test_direct_use_of_a_nodes_files_is_a_warning(record, mode):
+def test_direct_use_of_a_nodes_files_is_a_doubt(record, mode):
     call = "subprocess.run(['touch', node.folder / 'x'])\nreturn 'ok'"
-    expect(record(*mode, "--fault", "kill:box", call=call), 0, "starts a tool on the files of box")
+    expect(record(*mode, "--fault", "kill:box", call=call), 3, "starts a tool on the files of box")
 
 
 @pytest.mark.slow

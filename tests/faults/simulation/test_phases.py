@@ -95,7 +95,7 @@ def test_recovery_allows_for_exponential_backoff():
     trial = attempt("backing_off", Plan(0, (outage, CallStep(2 * SECOND, "db", 0))))
     assert trial.status == "passed"
     assert trial.run.simulated_time - trial.run.recovery_time > 160 * SECOND
-    assert trial.run.account.warnings == ()
+    assert trial.run.account.left_out == ()
 
 
 def test_a_failure_in_the_first_start_is_saved_and_replayed(tmp_path):

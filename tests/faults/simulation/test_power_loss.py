@@ -341,8 +341,8 @@ for message in map(json.loads, sys.stdin):
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}))
 """
     result = simulate("echo", python(code), nodes=1, faults=["power"], runs=1, seconds=1, workers=1)
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert list(result.to_json()["caveats"]["spared_files"]) == ["copy"]
-    assert result.account.warnings == (
+    assert tuple(map(str, result.account.doubts)) == (
         "a real disk might have lost more of copy: a copy through a synchronous descriptor is not followed",
     )

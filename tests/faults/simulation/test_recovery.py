@@ -167,7 +167,7 @@ def test_an_answer_to_a_concurrent_request_does_not_show_that_a_node_works() -> 
                 super().on_echo(message)
 
     run = FakeHost(Stuck).run(CALL, CallStep(CALL.time, "n0", 1), recovery_timeout=3 * SECOND)
-    assert "n0 answered no echo request during recovery" in run.recovery_doubts[0].reason
+    assert "n0 answered no echo request during recovery" in run.recovery_doubts[-1].reason
 
 
 def test_a_step_may_wait_until_the_system_has_recovered_from_the_last() -> None:
@@ -183,9 +183,9 @@ def test_a_step_may_wait_until_the_system_has_recovered_from_the_last() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("is_silent", "warning"), [(False, "every echo failed"), (True, "let 6 echo requests")]
+    ("is_silent", "reason"), [(False, "no echo succeeded at the end"), (True, "let 6 echo requests")]
 )
-def test_a_node_that_breaks_without_a_fault_gets_a_warning(is_silent: bool, warning: str) -> None:
+def test_a_node_that_breaks_without_a_fault_is_undecided(is_silent: bool, reason: str) -> None:
     class Broken(Echo):
         count = 0
 
@@ -197,5 +197,5 @@ def test_a_node_that_breaks_without_a_fault_gets_a_warning(is_silent: bool, warn
                 self.send(message["src"], "error", code=13, in_reply_to=message["body"]["msg_id"])
 
     calls = [CallStep(number * SECOND, "n0", number) for number in range(8)]
-    [text] = FakeHost(Broken).run(*calls, nodes=1, recovery_timeout=SECOND).account.warnings
-    assert warning in text
+    [doubt] = FakeHost(Broken).run(*calls, nodes=1, recovery_timeout=SECOND).account.doubts
+    assert reason in doubt.reason

@@ -327,7 +327,7 @@ def test_restated_call_is_explained_and_an_older_plan_keeps_its_rules() -> None:
 def test_file_that_cannot_be_written_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(FakeMachine, "read_files", lambda _: {"data/\udcff" + "x" * 300: b"", "data/a": b"a"})
     result = run(Crashes, nodes=1, shrink=0, into="saved")
-    assert re.search(r"could not save n0/data/\\\w+: ", "".join(result.account.warnings))
+    assert re.search(r"could not save n0/data/\\\w+: ", str(result))
     assert "could not save" in Path("saved/page.html").read_text("utf-8")
     assert Path("saved/n0/data/a").read_bytes() == b"a"
 
@@ -579,7 +579,8 @@ def test_failure_that_the_simulation_may_cause_is_undecided(
         {"faults": ["kil"]},
         {"latency": float("nan")},
         {"topology": "x"},
-        {"env": {"A": 1}},
+        {"env": {1: "A"}},
+        {"accept": [1]},
         {"env": {"A": "\0"}},
         {"into": "."},
         {"consistency": ["x"]},

@@ -153,7 +153,7 @@ def test_upgrade_is_graceful_waits_for_a_fault_and_outlasts_later_crashes() -> N
     kill, upgrade, *_ = run.faults
     assert (upgrade.has_struck, upgrade.end > kill.end) == (True, True)
     assert "snapshot n0 (skipped, since another step was running)" in run.step_descriptions
-    assert (run.failure, run.account.untested, run.account.warnings) == (None, (), ())
+    assert (run.failure, run.account.untested, run.account.left_out) == (None, (), ())
 
 
 @pytest.mark.slow

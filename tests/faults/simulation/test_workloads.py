@@ -148,7 +148,9 @@ def test_an_untested_level_does_not_make_an_undecided_run_vacuous() -> None:
     def is_vacuous(verdict: Verdict) -> bool:
         results, levels = (replace(checked, verdict=verdict), untested), (checked.level, untested.level)
         verification = replace(run.verification, level_results=results, requested_levels=levels)
-        return conclude_check(SimpleNamespace(failure=None, account=Account()), verification).is_vacuous
+        return conclude_check(
+            SimpleNamespace(failure=None, limit=None, account=Account()), verification
+        ).is_vacuous
 
     assert (is_vacuous(Verdict.HOLDS), is_vacuous(Verdict.UNDECIDED)) == (True, False)
 
@@ -156,7 +158,7 @@ def test_an_untested_level_does_not_make_an_undecided_run_vacuous() -> None:
 def test_check_that_gave_up_is_not_vacuous() -> None:
     check = Exchange("lin-kv", Server("lin-kv")).check(seconds=1e-9)
     assert (check.verdict, check.is_vacuous) == (Verdict.UNDECIDED, False)
-    assert "time" in check.reason
+    assert "time" in check.doubt.reason
 
 
 def test_shorter_run_has_the_same_violation() -> None:
