@@ -5,13 +5,14 @@ python -m benchmarks.record redis postgres etcd
 
 from __future__ import annotations
 
+import subprocess
 import sys
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from benchmarks.process import call
+from benchmarks.process import BenchmarkError
 
 _SECONDS: Final = 4
 _RUNS: Final = 3
@@ -23,7 +24,9 @@ def _measure_rate(system: str, processes: int) -> float:
     with TemporaryDirectory() as scratch:
         folder = Path(scratch) / "run"
         load = f"--for={_SECONDS}s", f"--processes={processes}", f"--into={folder}"
-        call([sys.executable, "-m", "dscheck", "record", system, *load])
+        command = [sys.executable, "-m", "dscheck", "record", system, "--no-verify", *load]
+        if (done := subprocess.run(command, capture_output=True, text=True)).returncode != 3:  # unchecked
+            raise BenchmarkError(done.stderr)
         return (folder / "history.jsonl").read_bytes().count(b'"type":"ok"') / _SECONDS
 
 

@@ -113,7 +113,7 @@ def _write_service(case: Case, parent: Path) -> tuple[Path, list[str]]:
 def run_case(case: Case, parent: Path, dscheck: CommandLine) -> Trial:
     """Record and verify a twin. It counts as buggy only if its bug took effect in this run."""
     folder, arguments = _write_service(case, parent)
-    reply = dscheck.run_in_new_process(*arguments, "--verify")
+    reply = dscheck.run_in_new_process(*arguments)
     (folder / "output.txt").write_text(reply.output)
     return Trial(case.bug is not None and (folder / "triggered").exists(), reply)
 

@@ -15,7 +15,7 @@ If one of these does not succeed in time, that proves no violation. It gives a d
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import cycle
 from typing import Final
@@ -78,6 +78,8 @@ class Recovery:
         self._had_faults = self._has_probed = self._has_settled = False
         self._have_calls_ended = self._is_healthy = True
         self._silent_nodes: list[str] = []
+        self._failing_functions: Collection[str] = ()
+        """Those that failed until the probes ended. A later failure had no chance to be retried."""
 
     @property
     def _timeout(self) -> int:
@@ -96,6 +98,7 @@ class Recovery:
         # follow the probes, even if that repeats them.
         if not reads_first or self._list_nodes_to_probe():
             self._probe()
+            self._failing_functions = list(self._load.list_unrecovered())
             self._settle_and_read()
 
     def _list_present(self) -> list[str]:
@@ -236,8 +239,9 @@ class Recovery:
             yield Doubt(reason, remedy, name=name_doubt("silent-node", name))
         when = "after the last fault" if self._had_faults else "at the end of the run"
         for function, error in self._load.list_unrecovered().items():
-            reason = f"no {function} succeeded {when}" + (f" (last error: {error})" if error else "")
-            yield Doubt(reason, remedy, name=name_doubt("failing-at-end", function))
+            if self._had_faults or function in self._failing_functions:
+                reason = f"no {function} succeeded {when}" + (f" (last error: {error})" if error else "")
+                yield Doubt(reason, remedy, name=name_doubt("failing-at-end", function))
         if self._lacks_leader:
             effect = ", so no read counts as final" if self._rules.has_final_read else ""
             yield Doubt(f"the nodes agreed on no leader {when}{effect}", remedy, name="no-leader")

@@ -9,7 +9,7 @@ This package only records; `dscheck.consistency` checks the histories. In readin
     assertions/     the invariants that workloads and programs state; `assertion_files` collects the latter
     lookup          finds the class of a system or a workload
     runtime         time, ports and random names, which a simulation replaces
-    processes       `Server`, the processes of one node; `supervisor` ends them if dscheck dies
+    processes       `Server`, the processes of one node
       node_commands   the further commands that operations run on a node
       role_process    the commands of roles that end, restart or are idle
       log_errors      finds the cause of an exit in a log

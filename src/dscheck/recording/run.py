@@ -64,7 +64,13 @@ from dscheck.recording.load import RealLoad
 from dscheck.recording.lookup import format_source, locate_source
 from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
-from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
+from dscheck.recording.processes import (
+    describe_denied_writes,
+    describe_private_files,
+    get_start_timeout,
+    limit_starts,
+    wait_until,
+)
 from dscheck.recording.real_clock import RealClock
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import SYSTEMS, format_system_source
@@ -394,6 +400,11 @@ class Run:
             raise
         finally:
             failures = nodes.collect_failures(self._redact)
+            denials = describe_denied_writes(database.servers)
+            if denials and (failures or findings):  # the sandbox may be the cause
+                seen = [*findings, *failures][0].sentence.partition("\n")[0]
+                inconclusive.append(Doubt(f"{seen}, but {denials.pop(0)}", name="denied-write"))
+                failures, findings = [], []
             was_cut_short = bool(findings or inconclusive)
             account = Account(untested=tuple(inconclusive)) + build_account(
                 history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=was_cut_short
@@ -411,7 +422,11 @@ class Run:
                 redact_account(account, self._redact)
                 + self._acceptance
                 + Account(
-                    assumptions=load.assumptions,
+                    assumptions=(
+                        *load.assumptions,
+                        *map(self._redact, denials),
+                        *describe_private_files(database.servers),
+                    ),
                     allow_vacuous=self.allow_vacuous and not inconclusive,
                 )
             )

@@ -307,7 +307,7 @@ FINISH = "def finish(self, client): assert client.run('read') == {}"
         ("try: assert not client.run('add', 1)\nexcept Exception: pass", "", 3, "its error was caught"),
         ("client.run('add', 1)", "", 3, "no assertion was reached"),
         ("if not client.run('add', 1): assert client", "", 3, "no assertion was reached"),
-        ("if not client.run('add', 1): assert client", FINISH.format(5), 0, "never reached: `assert client`"),
+        ("if not client.run('add', 1): assert client", FINISH.format(5), 3, "never reached: `assert client`"),
         ("client.run('add', 1)", "@eventually(within=0.01)\ndef f(self, c): assert not c", 1, "after 0.01 s"),
     ],
 )

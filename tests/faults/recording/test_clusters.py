@@ -163,7 +163,7 @@ def test_network_faults_fall_back_to_proxies(name: str, level: str, tmp_path: Pa
             faults=("partition:leader",),
             nodes=3,
         )
-        history = read(run.record(tmp_path / str(seed), messages.append))
+        history = read(run.record(tmp_path / str(seed), messages.append, raise_on_violation=False))
         return verify(history, consistency=["linearizable"]).verdict
 
     assert Verdict.VIOLATED in map(verdict, range(5)), "a client must read from that node at the right time"

@@ -203,7 +203,7 @@ def test_a_log_that_loops_ends(session: Session, monkeypatch) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [("--verify",), ("--processes", 2)])
+@pytest.mark.parametrize("options", [(), ("--no-verify", "--processes", 2)])
 def test_a_finding_is_stored(options: tuple[object, ...], tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("forgetful.py").write_text(SYSTEM)

@@ -288,7 +288,10 @@ def test_stale_followers_are_found_in_real_time(
     workload = load_workload_class(Store.default_workload)(1)
     monkeypatch.setattr(workload, "key", lambda *_, **__: 0)  # a new key would replace the stale one
     run = Run(database=Store, workload=workload, nodes=2, seconds=0, server_settings={"mode": mode})
-    assert verify(run.record(tmp_path / "run"), consistency=["linearizable"]).verdict is verdict
+    assert (
+        verify(run.record(tmp_path / "run", raise_on_violation=False), consistency=["linearizable"]).verdict
+        is verdict
+    )
 
 
 @pytest.mark.exhaustive

@@ -118,7 +118,7 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, require_steps):
         require_steps(steps)
         options = {"seconds": 0, "clients": 2, "recovery_timeout": TIMEOUT_SECONDS, **options}
         settings = Run(database=system, workload=load_workload_class(workload)(2), **options)
-        return settings.record(tmp_path / "run", report)
+        return settings.record(tmp_path / "run", report, raise_on_violation=False)
 
     return run
 
@@ -174,7 +174,9 @@ def test_a_failed_node_is_a_finding(record, bug: str, options, texts, monkeypatc
     with monkeypatch.context() as patch:
         patch.setattr(Run, "_wait_for_first_success", wait_for_error)
         load = {"workload": load_workload_class("cas")(2), "seconds": 0, "recovery_timeout": TIMEOUT_SECONDS}
-        history = Run(database=build_system("leader", bug=bug), **load, **options).record(tmp_path / "run")
+        history = Run(database=build_system("leader", bug=bug), **load, **options).record(
+            tmp_path / "run", raise_on_violation=False
+        )
     [failure] = json.loads(history.with_name("run.json").read_text())["node_failures"]
     assert texts[0] in failure["sentence"]
     copy = tmp_path / "copy.jsonl"
@@ -345,11 +347,11 @@ def diverged(tmp_path):
 
 @pytest.mark.slow
 def test_a_run_does_not_pass_if_the_time_ends_before_its_replicas_are_compared(diverged, monkeypatch) -> None:
-    def verify_slowly(history, **options):
-        with speed_up_clock(10**12 if options["consistency"] == ["eventual"] else 1):
-            return verify(history, **options)
+    def verify_slowly(history, request, run=recorded_check.run_request):
+        with speed_up_clock(10**12 if list(request.consistency) == ["eventual"] else 1):
+            return run(history, request)
 
-    monkeypatch.setattr(recorded_check, "verify", verify_slowly)
+    monkeypatch.setattr(recorded_check, "run_request", verify_slowly)
     assert check_run(*diverged, seconds=3600).verdict is Verdict.UNDECIDED
 
 
@@ -383,12 +385,12 @@ def test_a_run_does_not_pass_if_the_comparison_of_its_replicas_is_aborted(
 
 @pytest.mark.slow
 def test_a_run_does_not_pass_if_ctrl_c_comes_before_its_replicas_are_compared(diverged, monkeypatch):
-    def interrupt_last_level(history, **options):
-        result = verify(history, **options)
+    def interrupt_last_level(history, request, run=recorded_check.run_request):
+        result = run(history, request)
         *others, last = result.level_results
         return replace(result, level_results=(*others, replace(last, interrupted=True)))
 
-    monkeypatch.setattr(recorded_check, "verify", interrupt_last_level)
+    monkeypatch.setattr(recorded_check, "run_request", interrupt_last_level)
     assert check_run(*diverged).verdict is Verdict.UNDECIDED
 
 
@@ -441,7 +443,7 @@ def test_a_node_may_refuse_requests_but_must_answer_them(record, error, verdict,
     monkeypatch.setattr("dscheck.recording.run._RETRY_INTERVAL", 0)
     result = verify(record(TwoNodes, "read-your-writes", steps=5, clients=1))
     assert result.verdict is verdict
-    assert "the final read of node 1 did not complete" in str(result)
+    assert "the final read of node 1 (it did not complete" in str(result)
 
 
 def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkeypatch) -> None:

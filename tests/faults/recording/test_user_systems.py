@@ -81,7 +81,7 @@ def test_lost_jobs_and_records_are_detected(workload: str, tmp_path: Path, requi
     require_steps(1000)
     for system, verdict in ((Correct, Verdict.HOLDS), (Buggy, Verdict.VIOLATED)):
         run = Run(database=system, workload=load_workload_class(workload)(2), seconds=0)
-        history = read(run.record(tmp_path / system.__name__))
+        history = read(run.record(tmp_path / system.__name__, raise_on_violation=False))
         assert verify(history, consistency=["at-least-once"]).verdict is verdict
 
 

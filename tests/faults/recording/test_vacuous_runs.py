@@ -226,7 +226,7 @@ def test_record_command_reports_what_was_not_tested(tmp_path: Path, monkeypatch:
     monkeypatch.setattr(Run, "_wait_for_first_success", wait_for_failure)
     monkeypatch.setattr("dscheck.harness.recovery._OPTIONAL_WAIT", 0)
     Path("mine.py").write_text(WORKLOAD)
-    for status, *options in ((0,), (3, "--verify"), (0, "--verify", "--allow-vacuous")):
+    for status, *options in ((3, "--no-verify"), (3,), (0, "--accept", "never-succeeded:cas")):
         completed = dscheck(
             "record", "sqlite", "--workload", "mine.py", "--clients", 1, "--for", "0.001s", *options
         )

@@ -180,10 +180,8 @@ def test_a_node_leaves_no_cache_for_the_next_run(container: Container) -> None:
 
 
 @pytest.mark.exhaustive
-def test_only_a_denied_ptrace_means_real_time(container: Container) -> None:
-    reason = container.simulate(("--deny", PTRACE), "--reply-timeout=600s", "--init-timeout=600s")[
-        "real_time_reason"
-    ]
+def test_a_denied_ptrace_is_refused(container: Container) -> None:
+    reason = container.run(("--deny", PTRACE), *SIMULATE, *NODE, status=4)
     assert "ptrace failed" in reason
     assert find_advice(reason) == ("--cap-add", "SYS_PTRACE")
 

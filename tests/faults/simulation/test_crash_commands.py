@@ -177,7 +177,11 @@ def test_the_settings_in_the_home_can_be_replaced(folder, monkeypatch):
     Path("home/.toolrc").write_text("old\n")
     monkeypatch.setenv("XDG_CONFIG_HOME", os.path.abspath("home/settings"))
     script = 'sed -i --follow-symlinks s/old/new/ ~/.toolrc; mkdir "$XDG_CONFIG_HOME"; : > b'
-    run(script, "test -e a && { test ! -e b || { grep -q new ~/.toolrc && test -d ~/settings; }; }").check()
+    run(
+        script,
+        "test -e a && { test ! -e b || { grep -q new ~/.toolrc && test -d ~/settings; }; }",
+        accept="home-writes",
+    ).check()
     assert list_tree(Path("home")) == {".toolrc": "old\n"}
 
 
@@ -192,7 +196,9 @@ def test_a_folder_in_the_home_gets_the_writes_to_it(folder, place):
 def test_the_command_and_the_check_have_one_namespace_of_process_ids(folder):
     identity = "$(hostname; stat -Lc %d:%i /proc/self/ns/pid; readlink /proc/self/ns/pid)"
     is_stale = f'test "$(readlink lock)" = "{identity}" && ! kill -0 "$(readlink owner)"'
-    run(f'ln -s $$ owner; ln -s "{identity}" lock', f"test ! -L lock || {{ {is_stale}; }}").check()
+    run(
+        f'ln -s $$ owner; ln -s "{identity}" lock', f"test -e a && {{ test ! -L lock || {{ {is_stale}; }}; }}"
+    ).check()
 
 
 def test_the_name_of_the_folder_stays_a_program_or_a_word(folder):

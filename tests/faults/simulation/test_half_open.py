@@ -48,7 +48,7 @@ def test_same_replica_converges_after_a_kill() -> None:
 @pytest.mark.parametrize("mode", ["keep-alive", pytest.param("timeout", marks=pytest.mark.exhaustive)])
 def test_replica_whose_timer_outlasts_the_run_converges(mode: str) -> None:
     result = simulate(mode)
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.HOLDS, str(result)
     assert ("probes were sent early" in " ".join(result.account.assumptions)) == (mode == "keep-alive")
 
 

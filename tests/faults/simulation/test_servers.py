@@ -103,7 +103,7 @@ def test_correct_server_holds_and_repeats_and_its_client_sleeps_in_simulated_tim
 @pytest.mark.slow
 @supervised
 def test_run_whose_final_reads_fail_does_not_hold() -> None:
-    result = simulate(with_mode("unreadable"), recovery_timeout=1, allow_vacuous=True)
+    result = simulate(with_mode("unreadable"), recovery_timeout=1)
     assert result.verdict is Verdict.UNDECIDED
     assert "the final read of n0 did not complete: never" in result.sentence()
 

@@ -542,8 +542,8 @@ def test_missing_separator_is_suggested() -> None:
 
 @pytest.mark.slow
 def test_runs_that_differ_are_reported() -> None:
-    result = run(Irregular, runs=2, strict=True)
-    assert (result.differing, result.verdict) == ((0,), Verdict.UNDECIDED)
+    result = run(Irregular, runs=2)
+    assert (result.differing, "run 0 did not repeat" in str(result)) == ((0,), True)
     failure = run(Irregular, faults=["partition"], shrink=4).failure
     assert (failure.repeats, failure.needed_faults) == (False, ())
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from dscheck import simulate
+from dscheck import DscheckError, simulate
 from dscheck.common.cluster import Cluster
 from dscheck.simulation.machines.launcher import read_files
 from dscheck.simulation.machines.supervised import UnsupportedError
@@ -64,16 +64,16 @@ def test_cluster_gets_the_files(arguments: list[str]) -> None:
     assert simulate(arguments[0], arguments[1:], nodes=1, runs=2, cluster=WithoutFiles(1)).check().runs == 2
 
 
-def test_real_time_is_the_fallback(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_real_time_must_be_requested(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(_: object) -> None:
         raise UnsupportedError("no ptrace")
 
     monkeypatch.setattr(trial, "SupervisedHost", refuse)
-    result = simulate(
-        arguments[0], arguments[1:], nodes=1, seconds=0.1, rate=50, init_timeout=600, reply_timeout=600
-    )
+    with pytest.raises(DscheckError, match=r"cannot simulate time: no ptrace; .* use real_time=True"):
+        simulate(arguments[0], arguments[1:])
+    patience = {"init_timeout": 600, "reply_timeout": 600}
+    result = simulate(arguments[0], arguments[1:], nodes=1, seconds=0.1, rate=50, real_time=True, **patience)
     assert (result.sentence(), result.repeated) == ("no violation in 1 run", 0)
-    assert "in real time, and do not repeat: the supervisor cannot run: no ptrace" in str(result)
 
 
 @pytest.mark.usefixtures("arguments")

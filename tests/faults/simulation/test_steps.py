@@ -78,7 +78,7 @@ def record(system: type[Stepping], folder: Path, *faults: str, **options: Any) -
         faults=faults,
         plan=plan,
     )
-    return verify(replace(run, **options).record(folder / "run"))
+    return verify(replace(run, **options).record(folder / "run", raise_on_violation=False))
 
 
 def test_steps_are_inherited_and_must_be_plain_methods_of_a_node() -> None:

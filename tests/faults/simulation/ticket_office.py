@@ -27,6 +27,8 @@ class Office(Application):
 
 
 class Visitors(Workload):
+    accepted_doubts = ("no-final-read",)  # the next ticket shows a lost count
+
     def prepare(self, session):
         self.seen = set()
 

@@ -12,6 +12,7 @@ from dscheck.recording.workloads.workload import Workload
 class Tickets(Workload):
     header = {"datatype": "unique-ids"}
     verify_level = "linearizable"
+    accepted_doubts = ("no-final-read",)
 
     def act(self, client):
         with client.call("generate") as call:

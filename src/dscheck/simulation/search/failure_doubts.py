@@ -27,9 +27,8 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
     """Return why a correct program might have failed like this, only because it was simulated."""
     caveats = run.caveats
     if caveats.outside_files:
-        return Doubt(
-            describe_outside_files(caveats, host), "make it write to its working directory", name=_SIMULATION
-        )
+        remedy = f"make it write to its working directory, or name that path with {format_option('writable')}"
+        return Doubt(host.describe_outside_files(caveats.outside_files), remedy, name=_SIMULATION)
     if caveats.denials:
         remedy = "turn that use off, or see whether it also fails in real time"
         if host.isolation_failure:
@@ -51,12 +50,6 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
             name=_SIMULATION,
         )
     return None
-
-
-def describe_outside_files(caveats: Caveats, host: Host) -> str:
-    files = join_first(sorted(caveats.outside_files))
-    state = "read-only" if host.is_isolated else "shared between nodes and runs"
-    return f"the program tried to write {files}, but files outside its own folders are {state}"
 
 
 def describe_denials(caveats: Caveats) -> str:

@@ -31,6 +31,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import format_given_up
 from dscheck.harness.plan import SECOND
+from dscheck.recording.systems.direct_access import doubt_access
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
 from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.continuation import Continuation
@@ -226,6 +227,8 @@ class Simulation(Outcome):
 
     def _list_notes(self) -> Iterator[Fact]:
         yield from (Fact("note", text, "warning") for text in self._notes)
+        if self.failure and (accesses := self.caveats.direct_accesses):  # it may explain the failure
+            yield Fact("note", str(doubt_access(min(accesses), is_simulated=True)), "warning")
         if self.difference:
             yield from self.difference.list_facts()
 

@@ -36,7 +36,7 @@ from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats, Host
 from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.differences import Difference
-from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
+from dscheck.simulation.search.failure_doubts import describe_denials
 from dscheck.simulation.search.series import Parent
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
@@ -226,12 +226,14 @@ class Tally:
 
     def _list_omissions(self, runner: Runner) -> Iterator[Omission]:
         """Yield what the runs could not try. A program that has passed has done without it."""
-        if not self.has_failure:
-            yield from self._omissions.values()
+        yield from runner.setup.list_unused_input(runner.host)
+        if self.has_failure:
+            return
+        yield from self._omissions.values()
         if count := len(self.caveats.denials):
             yield Omission("some system calls", count, describe_denials(self.caveats), name="denied-calls")
         if count := len(self.caveats.outside_files):
-            reason = describe_outside_files(self.caveats, runner.host)
+            reason = runner.host.describe_outside_files(self.caveats.outside_files)
             yield Omission("some writes", count, reason, name="outside-writes")
 
     def _list_doubts(self, runner: Runner) -> Iterator[Doubt]:

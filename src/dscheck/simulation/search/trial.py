@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from time import monotonic
 from typing import Any, ClassVar, Final, Literal
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.launching.access import get_access, grant
 from dscheck.common.limits import Budget, LimitReached
@@ -243,6 +243,10 @@ class Setup:
         """Compare the number of clients with Maelstrom's default, which is one for each node."""
         option, settings = format_option("concurrency"), self.settings
         return f"{option} is {settings.concurrency}; Maelstrom's default is {settings.nodes}"
+
+    def list_unused_input(self, host: Host) -> Iterable[Omission]:
+        """Return what the user's code expects, and does not get."""
+        return ()
 
     def list_facts(self) -> list[Fact]:
         """Return what the report says of the system's configuration."""

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Final
 
+from dscheck.common.account import Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.common.report.tree import Fact
@@ -39,6 +40,7 @@ from dscheck.simulation.points.survey import ANY_NODE
 from dscheck.simulation.recorded_check import check_run, validate_level_names, validate_model
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.client_program.choice import find_declared_need
+from dscheck.simulation.servers.client_program.withheld import list_withheld_variables
 from dscheck.simulation.servers.clocks import substitute_clocks
 from dscheck.simulation.servers.half_open import LAG_LEVELS, execute_with_timers
 from dscheck.simulation.servers.host import ServerHost
@@ -245,6 +247,11 @@ class ServerSetup(Setup):
 
     def describe_clients(self) -> str:
         return f"{format_option('clients')} is {self.settings.concurrency}"
+
+    def list_unused_input(self, host: Host) -> Iterable[Omission]:
+        if not self.system.begins_in_program:
+            return ()
+        return list_withheld_variables(self.system.system_class, host.access.variables)
 
     def list_facts(self) -> list[Fact]:
         settings = ", ".join(f"{name}={value}" for name, value in self.system.settings.items())

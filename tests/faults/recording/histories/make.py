@@ -78,8 +78,8 @@ def record(system: str, target: str, name: str, *options: object) -> dict[str, A
     for seed in range(MAX_ATTEMPTS):
         with TemporaryDirectory() as temp:
             command = ("record", target, *options, *LOAD, "--seed", seed)
-            result = dscheck(*command, "--into", Path(temp) / "run")
-            assert result.exit_code == 0, result.output
+            result = dscheck(*command, "--no-verify", "--into", Path(temp) / "run")
+            assert result.exit_code == Verdict.UNDECIDED.exit_code, result.output
             history = (Path(temp) / "run" / "history.jsonl").read_bytes()
             metadata = json.loads((Path(temp) / "run" / "run.json").read_text("utf-8"))
             (HERE / f"{name}.jsonl.gz").write_bytes(gzip.compress(history, mtime=0))

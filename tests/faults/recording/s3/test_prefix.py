@@ -40,7 +40,7 @@ def test_a_prefix_in_use_is_left_alone(store: Store, monkeypatch) -> None:
 
 def test_a_listing_that_ignores_the_prefix_deletes_nothing_else(store: Store) -> None:
     store.intercept = lambda request: request.query.update({"prefix": ""})
-    assert record(store.endpoint).exit_code == 0
+    assert record(store.endpoint).exit_code == 1  # the listing is wrong
 
 
 def test_nothing_is_written_without_the_right_to_delete(store: Store) -> None:
