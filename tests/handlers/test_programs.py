@@ -120,7 +120,7 @@ def test_late_write_of_a_periodic_thread_is_awaited(store, tmp_path, monkeypatch
 
     monkeypatch.setattr(ProgramScheduler, "_wait_for_activity", run_a_job_once_idle)
     env = {"REDIS_PORT": store.port, "JOBS_ARE_DUE": str(due)}
-    with serve([*COUNTER, "$PORT"], env=env, max_sleep=0.5) as app:
+    with serve([*COUNTER, "$PORT"], env=env, max_sleep=0.5, writable=[tmp_path]) as app:
         summary = passes(post_twice(app, "/queued"), store, allow_vacuous=True, schedules=4)
     assert "which are only a sample" in summary
     assert "waited for something that dscheck cannot see" in summary

@@ -20,6 +20,7 @@ from dscheck.common.redaction import redact
 from dscheck.recording.processes import Server, describe_denied_writes, describe_private_files
 from dscheck.recording.systems import resolve_system
 from dscheck.simulation.servers.client_program.withheld import list_withheld_variables
+from dscheck.testing import command, serve
 from support.command import dscheck
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux confines programs")
@@ -216,6 +217,30 @@ def test_denied_and_private_writes_are_explained(project: Path, elsewhere: Path)
     assert [text[:2] for text in describe_denied_writes(servers)] == ["n0", "n1"]
     if servers[0]._sandbox._views:
         assert "its own version of store" in describe_private_files(servers)[0]
+
+
+@pytest.mark.slow
+def test_commands_of_handlers_share_private_files(
+    project: Path, elsewhere: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("DATABASE_URL", "real")
+    monkeypatch.setenv("MODE", "fast")
+    command(["sh", "-c", "echo $DATABASE_URL$MODE > store"], env=["MODE"])()
+    assert (command("cat store")().output, (project / "store").read_text()) == ("fast\n", "precious")
+    with pytest.raises(DscheckError, match="tried to write outside"):
+        command(["cp", "store", elsewhere], check=False)()
+    with pytest.raises(DscheckError, match="tried to write outside"):
+        serve(["cp", "store", elsewhere])
+    command(["cp", "store", elsewhere.with_name("copy")], writable=[elsewhere.parent])()
+    assert elsewhere.with_name("copy").exists()
+
+
+@pytest.mark.slow
+def test_the_denied_write_of_an_adapter_is_no_mismatch(project: Path, elsewhere: Path) -> None:
+    script = f"read line; echo {{}}; echo a > store; read line; echo a > {elsewhere}"
+    result = dscheck("conform", "two_phase_commit", "--", "sh", "-c", script)
+    assert (result.exit_code, "tried to write outside" in result.output) == (4, True), result.output
+    assert (project / "store").read_text() == elsewhere.read_text() == "precious"
 
 
 @pytest.mark.exhaustive

@@ -124,10 +124,9 @@ def test_real_command_has_a_result_or_an_error():
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-def test_real_faults_reach_a_command(tmp_path):
-    mark = tmp_path / "pid"
+def test_real_faults_reach_a_command():
     with ThreadPoolExecutor() as pool, start(box=Role(serves_clients=True)) as system:
-        (server,) = system.servers
+        (server,), mark = system.servers, system.nodes[0].folder / "pid"
         call = pool.submit(system.run_command, 0, ["sh", "-c", 'echo $$ > "$0"; exec sleep 1000', mark])
         assert wait_until(lambda: mark.exists() and mark.read_text().endswith("\n"), 60)
         process = int(mark.read_text())

@@ -149,7 +149,7 @@ def test_hang_is_undecided_and_ends_the_program_and_its_children(monkeypatch: py
         lambda: 10**6 * next(ticks) if Path("hangs").exists() else 0,
     )
     hang = "import fcntl, signal; f = open('lock', 'w'); fcntl.flock(f, fcntl.LOCK_EX); os.fork(); "
-    result = conform(f"if late: {hang}open('hangs', 'w'); signal.pause()")
+    result = conform(f"if late: {hang}open('hangs', 'w'); signal.pause()", "--writable=.")
     assert result.exit_code == 3
     assert "stopped replying in a run of Lock" in result.output
     with Path("lock").open() as lock:
@@ -158,7 +158,7 @@ def test_hang_is_undecided_and_ends_the_program_and_its_children(monkeypatch: py
 
 @pytest.mark.slow
 def test_exit_is_noticed_although_a_child_keeps_the_output_open() -> None:
-    result = conform("if late: import signal; os._exit(7) if os.fork() else signal.pause()")
+    result = conform("if late: import signal; os._exit(7) if os.fork() else signal.pause()", "--writable=.")
     assert (result.exit_code, "exited with status 7" in result.output) == (1, True)
 
 
