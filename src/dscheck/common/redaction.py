@@ -43,7 +43,7 @@ from dscheck.common.secret_values import (
 )
 
 _MASK: Final = "***"
-_NAMED_MASK: Final = r"\*\*\*([A-Za-z_][\w.-]*)(?:~\d+)?(?::(\d+))?(?::cut\d+)?\*\*\*"
+_NAMED_MASK: Final = r"\*\*\*([A-Za-z_][\w.-]*)(?:~\d+)?(?::(\d{1,6}))?(?::cut\d+)?\*\*\*"
 """The variable, `~2` for its second value, the number of the form, and the length of a truncated form."""
 _JSON_STRING: Final = r'"[a-z_]+":|"(?:[^"\\]++|\\.)*+"'
 """A field's name with its colon, or any other string."""

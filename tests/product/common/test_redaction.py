@@ -129,6 +129,7 @@ def test_a_plan_has_only_the_name_of_a_secret(monkeypatch: pytest.MonkeyPatch):
     assert mask("root: DB_PASSWORD=root") == "root: DB_PASSWORD=***DB_PASSWORD***"
     stored = mask_variables(variables)
     assert stored == {"SHOP": "***SHOP***", "DB_PASSWORD": "***DB_PASSWORD***", "DEBUG": "1"}
+    monkeypatch.setattr(redaction, "_passed", {})
     monkeypatch.setenv("DB_PASSWORD", "root")
     with pytest.raises(DscheckError, match=r"plan\.json needs the variable SHOP, .*: set SHOP in"):
         restore(stored, "plan.json")
