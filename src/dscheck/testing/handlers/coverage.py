@@ -113,6 +113,10 @@ class Coverage:
                 self._errors[handler.label] = handler.error
         self.has_random_choice |= any(inputs.has_random_choice for inputs in record.inputs)
         self.assumptions |= record.assumptions
+        if record.has_early_distant_timer and record.list_stopped_readings():
+            self.assumptions.add(
+                "no race needs the database's clock to follow a long timer, such as a pool's"
+            )
         if record.had_timeout:
             self.assumptions.add("no race needs a timeout to expire while other code can run")
         for program in record.late_programs | record.silent_programs:

@@ -36,7 +36,7 @@ class RealSleeps:
         self._remaining = _MAX_TOTAL_SECONDS
 
     def add(self, record: RunRecord, schedule: Schedule) -> None:
-        if events := record.list_stopped_readings():
+        if not record.has_early_distant_timer and (events := record.list_stopped_readings()):
             readings = frozenset((event.actor, event.location, round(event.time, 2)) for event in events)
             self.timed_runs.setdefault(readings, TimedRun(schedule, record.seconds, list_replies(record)))
 

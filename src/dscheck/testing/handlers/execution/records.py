@@ -96,6 +96,8 @@ class RunRecord:
     """Whether a thread or task has set a timeout."""
     had_due_timer: bool = False
     """Whether a timer of asyncio, other than a sleep, was due while callbacks were ready."""
+    has_early_distant_timer: bool = False
+    """Whether a distant timer of the body, such as a pool's, has expired although a handler could run."""
     seconds: float = 0.0
     """The virtual time at its end."""
     skipped_seconds: float = 0.0

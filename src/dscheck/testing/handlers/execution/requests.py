@@ -261,6 +261,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         chosen, default = super()._choose(current, runnable), runnable[0]
         if chosen is not default and (default.actor == self.active or not can_run(chosen)):
             self._has_preempted = True
+        if can_run(default) and self._identify_option(chosen) == DISTANT_TIMER:
+            self.record.has_early_distant_timer = True
         return chosen
 
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
