@@ -285,7 +285,7 @@ class Shop(LockedCache):
         return item.name + uuid.uuid4().hex
 
     def stream(self, items: AsyncIterator[int]):
-        raise AssertionError
+        return items
 
     def total(self, prices):
         return sum(prices)

@@ -170,12 +170,12 @@ def test_race_between_a_thread_and_the_event_loop_is_found():
 
 
 @pytest.mark.slow
-def test_error_in_an_own_thread_is_in_the_account():
+def test_error_in_an_own_thread_fails_the_test():
     def create():
         threading.Thread(target=lambda: time.sleep(1 / 0)).start()
         return Worker()
 
-    assert "a thread of the object ended with ZeroDivisionError" in assert_passes(create, 1, schedules=3)
+    assert "a thread or task of the object ends with ZeroDivisionError" in assert_fails(create)
 
 
 class Tally:

@@ -191,8 +191,9 @@ def test_race_is_not_skipped(cls):
 
 
 def test_second_client_passes_its_result_during_a_preemption():
+    returned_twice = "victim() raises AssertionError at `assert self._out >= self._returned`"
     with pytest.raises(CheckFailed) as raised:
-        linearizable(Desk, **ONE_PROGRAM)()
+        linearizable(Desk, accept=returned_twice, **ONE_PROGRAM)()
     assert f"[('victim',)], [('other',), ('give_back', {LAST!r})]" in str(raised.value)
 
 

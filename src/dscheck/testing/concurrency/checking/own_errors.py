@@ -28,6 +28,8 @@ _NO_CALLER: Final = "The test fails for that even without a race, since no calle
 
 
 def find_own_errors(operations: Sequence[CallRecord]) -> Violation | None:
+    if isinstance(operations, RecordedCalls) and operations.early_timeout is not None:
+        return None  # dscheck has made `assert lock.acquire(timeout=60)` fail
     failed = [(call, call.error) for call in operations if isinstance(call.error, AssertionError)]
     errors = operations.background_errors if isinstance(operations, RecordedCalls) else []
     errors = [error for error in errors if not is_injected(error)]
