@@ -50,7 +50,7 @@ def compare(observed, service, script, *, assumed=None, left_out=None, **options
     The run must then list an assumption with the text `assumed`. For what no model can express, the reference
     must have the text `left_out`.
     """
-    result = explore(build_model(service, script, **options), audit="none")
+    result = explore(build_model(service, script, **options), audit="none", deadlock=False)
     assert (observed in collect_results(result)) == (assumed is None and left_out is None), observed
     if assumed:
         assert any(assumed in text for text in result.account.assumptions)
