@@ -9,7 +9,7 @@ caught. If those exceed the defaults, a pass at the default size is followed by:
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.cli.output.console import show
@@ -32,6 +32,18 @@ _LIMITS: Final = ("depth", "states", "time", "walks")
 """The options that end a search early."""
 
 
+def format_feasible_options(model: type[Model]) -> str:
+    """Return the options, after a space, with which `explore` finishes; empty if it needs none."""
+    if (feasible := _find_feasible(model)) is None:
+        return ""
+    _, _, options = feasible["explore"][0].partition(" ")
+    return f" {options}"
+
+
+def _find_feasible(model: type[Model]) -> Mapping[str, Sequence[str]] | None:
+    return FEASIBLE.get(f"{model.__module__}.{model.__qualname__}")
+
+
 def warn_if_too_large(
     command: str, model: type[Model], params: Mapping[str, Any], options: Mapping[str, Any]
 ) -> None:
@@ -40,7 +52,7 @@ def warn_if_too_large(
     `command` is "explore" or "mutate", and `options` are its parsed options. The advice is about the default
     engine, "explicit", so the choice of another engine suppresses it, as a limit does.
     """
-    feasible = FEASIBLE.get(f"{model.__module__}.{model.__qualname__}")
+    feasible = _find_feasible(model)
     has_limit = options["engine"] != "explicit" or any(options.get(name) is not None for name in _LIMITS)
     is_default_size = all(params[name] == param.default for name, param in model.parameters().items())
     if not feasible or has_limit or not is_default_size:

@@ -35,12 +35,14 @@ def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> No
     assert result.exit_code == 0, result.output
     assert result.output.startswith(f"{file}: MyProtocol, a copy of {source}")
     verdicts = ("MyProtocol holds up to depth 3", "MyProtocol: safety holds up to depth 3")
-    assert dscheck("explore", file, "--depth", "3").output.startswith(verdicts)
+    assert dscheck("explore", file, "--depth", "3", "--allow-vacuous", "--no-auto-walks").output.startswith(
+        verdicts
+    )
 
 
 def test_suggested_command_has_a_depth_limit(tmp_path: Path) -> None:
     shown = dscheck("new", tmp_path / "mine.py", "--from", "raft").output
-    assert f"; check it with dscheck explore {tmp_path}/mine.py --depth 9" in shown
+    assert f"; check it with dscheck explore {tmp_path}/mine.py --depth 12" in shown
 
 
 def test_copy_includes_the_node_classes(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ from dscheck.cli.options.completion import complete_models
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import check_output_path, write_text
+from dscheck.cli.size_advice import format_feasible_options
 from dscheck.common.spelling import suggest
 from dscheck.common.text import Line
 
@@ -110,10 +111,7 @@ def _copy_model(file: Path, source: str) -> None:
     if name != original.__name__ and hasattr(module(source), name):
         raise click.BadParameter(f"{source} already has a class {name}; choose a file name other than {file}")
     write_text(file, _rename(text_of(source), original.__name__, name))
-    # A pinned search has a depth if the model is too large for a complete one.
-    depth = original.pinned[-1].depth
-    limit = f" --depth {depth}" if depth else ""
-    hint = f"check it with dscheck explore {format_path(file)}{limit}"
+    hint = f"check it with dscheck explore {format_path(file)}{format_feasible_options(original)}"
     show([Line("plain", f"{file}: {name}, a copy of {source}; {hint}")])
 
 

@@ -144,7 +144,9 @@ class StuckCheck:
             state = graph.states[index]
             here = {place: states[index] for place, states in stuck.items() if index in states}
             slots = (*graph.fault_slots, *(graph.slots[place] for place in here))
-            if (key := (*here, *(state[slot] for slot in slots))) in tried:
+            if (
+                key := (*here, *(state[slot] for slot in slots), _describe_spent_limit(graph.system, state))
+            ) in tried:
                 continue
             tried.add(key)
             for place in [
@@ -249,13 +251,10 @@ def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
     """Return how a budget may keep a process waiting, as one for a restart does; empty if none does.
 
     A lost message, or a crash and a restart, is a fault that the model has asked for, and so is no excuse.
-    A service with a limit of its own describes that with its method `_describe_spent_limit`.
     """
     layout, view = system.model.layout, system.view(state)
-    with system.reading(state):
-        for node in filter(is_service, layout.nodes):
-            if limit := hasattr(node, "_describe_spent_limit") and node._describe_spent_limit():
-                return str(limit)
+    if limit := _describe_spent_limit(system, state):
+        return limit
     if not layout.can_happen("crash"):
         return ""
     if down := next((node for node, up in layout.up.items() if not view.value(up)), None):
@@ -263,6 +262,15 @@ def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
         return "" if can_restart else f"no budget is left to restart {down}"
     awaited = next((node for node in layout.up if _awaits_crash(system, state, place, node)), None)
     return "" if awaited is None else f"no budget is left for a crash of {awaited}"
+
+
+def _describe_spent_limit(system: System, state: State) -> str:
+    """A service with a limit of its own, such as on timeouts, has a method of this name."""
+    methods = (
+        getattr(node, "_describe_spent_limit", None) for node in filter(is_service, system.model.layout.nodes)
+    )
+    with system.reading(state):
+        return next(filter(None, (describe() for describe in filter(None, methods))), "")
 
 
 def _awaits_crash(system: System, state: State, place: ProcessPlace, node: object) -> bool:
