@@ -15,7 +15,7 @@ A command parses its options, calls the Python function that does the work, and 
     size_advice.py     advice on a model's size, for `explore` and `mutate`
     model_search.py    `models --search`
     manual_search/     the pages and sections of the manual, and the search of `guide`
-    run_level.py       a remark of `verify` on the level that a recorded run requested
+    run_level.py       `verify FOLDER`, at the level that a run was recorded for
     SKILL.md           the instructions for coding assistants, which `skill` copies
 
 A *model reference* is the text that names a model: `raft`, `./mine.py` or `./mine.py:Mine`.

@@ -161,7 +161,7 @@ class Run:
     """The faults to inject, from `read_plan`, instead of random ones. `faults` must name each of them."""
     model: str | None = None
     """The data type with which `dscheck replay` checks the run, as for `verify`. It is only saved."""
-    consistency: Sequence[str] = ()
+    consistency: str | Sequence[str] = ()
     """The levels that `dscheck verify FOLDER` checks instead of the system's. They are only saved."""
 
     @aliases.keywords({"told": "report"})
@@ -234,7 +234,7 @@ class Run:
                     "network": network.description,
                     "level": database.level,
                     "consistency": _get_promised_level(database, self.workload),
-                    "requested_levels": list(self.consistency or filter(None, [self.workload.verify_level])),
+                    "requested_levels": self._list_requested_levels(),
                     **self._describe_settings(),
                     **outcome,
                 }
@@ -310,6 +310,10 @@ class Run:
                 else f"that follow a {FAILOVER}"
             )
             raise DscheckError(f"clients {qualifier} must share one process: remove `--processes`")
+
+    def _list_requested_levels(self) -> list[str]:
+        levels = self.consistency or self.workload.verify_level or ()
+        return [levels] if isinstance(levels, str) else list(levels)
 
     def _describe_settings(self) -> dict[str, Any]:
         workload = self.workload

@@ -25,7 +25,9 @@ def simulate(mode: str, fault: str = "power:leader", **options: float) -> Simula
             return [sys.executable, "-IS", script, mode, self.clients[node], self.clients[0]]
 
     options |= {"nodes": 2, "runs": 1, "seconds": 1.5, "rate": 20, "shrink": 0, "workers": 1}
-    return simulate_system(Replicated, faults=[fault], consistency="convergent", **options)
+    return simulate_system(
+        Replicated, faults=[fault], consistency="convergent", accept="few-writes", **options
+    )
 
 
 @pytest.fixture
