@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import os
-import shlex
 import socket
-import subprocess
 import sys
 
 import pytest
 
 from dscheck.testing import database
-from dscheck.testing.handlers.databases.base import remove_passwords
 from dscheck.testing.handlers.databases.peers import is_own_user
 from faults.recording.available import system_param
 
@@ -49,17 +46,3 @@ def test_another_user_needs_the_password(name, monkeypatch):
             with pytest.raises(Exception, match=r"db\.password"):
                 log_in(wrong)
         monkeypatch.undo()
-
-
-@pytest.mark.parametrize(
-    ("name", "client"),
-    [
-        system_param("redis", "redis-cli -u {} ECHO welcome"),
-        system_param("postgres", "psql {} -c \"SELECT 'welcome'\""),
-    ],
-)
-def test_a_url_in_a_command_works_without_its_password(name, client):
-    with database(name) as db:
-        words, variables = remove_passwords(shlex.split(client.format(db.url)))
-        assert db.password not in " ".join(words)
-        assert "welcome" in subprocess.check_output(words, env=os.environ | variables, text=True)

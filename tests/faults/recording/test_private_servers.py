@@ -12,8 +12,6 @@ from dscheck import DscheckError
 from dscheck.recording import Application, Role
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.systems import load_system_class
-from dscheck.recording.systems.node import create_node
-from dscheck.recording.systems.roles import Replicas, remove_passwords
 from dscheck.recording.systems.system import NoEffect
 from faults.recording.available import system_param
 from faults.recording.test_user_key_value_servers import send_to_redis
@@ -112,12 +110,13 @@ def test_a_broker_needs_the_password(name):
 def test_a_service_gets_the_password_unless_the_role_is_open(name, is_open):
     roles = {
         "db": Role(system=name, is_open=is_open),
-        "job": Role("sh -c 'redis-cli -p {db.port} SET done 1'", ends=True),
+        "job": Role("sh -c 'redis-cli -p {db.port} INCR done'", ends=True),
+        "other": Role("env -u REDISCLI_AUTH redis-cli -u {db.url} INCR done", ends=True),
         "api": Role(serves_clients=True),
     }
     with type("Shop", (Application,), {"roles": roles}).started() as shop:
         db = shop.replicas_of("db")
-        assert shop.run_on("db", "GET", "done") == "1"
+        assert shop.run_on("db", "GET", "done") == "2"
         assert urlsplit(db.url).password == (None if is_open else db.password)
         if is_open:
             assert send_to_redis(db.port, "PING") == "PONG"
@@ -126,12 +125,16 @@ def test_a_service_gets_the_password_unless_the_role_is_open(name, is_open):
                 send_to_redis(db.port, "PING")
 
 
-def test_a_command_never_has_a_password():
-    roles = {}
-    for name, system, port in (("db", "postgres", 1), ("queue", "redis", 2)):
-        roles[name] = Replicas([node := create_node(0, "10.0.0.1", Path(), lambda _, port=port: port)])
-        roles[name].system, roles[name].password = system, "s3cret"
-    words = remove_passwords(["./api", f"--db={roles['db'].url}"], node, roles)
-    assert words == ["./api", "--db=postgresql://postgres@10.0.0.1:1/postgres"]
-    with pytest.raises(DscheckError, match=r"`ps` would show the password of queue .*is_open=True"):
-        remove_passwords(["./api", roles["queue"].url], node, roles)
+@pytest.mark.parametrize(
+    ("name", "client"),
+    [
+        system_param("redis", "env -u REDISCLI_AUTH redis-cli -p {db.port} PING >/dev/null"),
+        system_param("postgres", "env -u PGPASSWORD psql -w -h {db.host} -p {db.port} -U postgres"),
+    ],
+)
+def test_a_service_that_lacks_the_password_is_an_error(name, client):
+    job = Role(["sh", "-c", client], ends=True)
+    roles = {"db": Role(system=name), "job": job, "api": Role(serves_clients=True)}
+    shop = type("Shop", (Application,), {"roles": roles})
+    with pytest.raises(DscheckError, match=r"db has a password, .*\{db\.url\}.*is_open=True"), shop.started():
+        pass

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
+from functools import partial
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -28,7 +30,7 @@ from dscheck.recording.systems.roles import (
     list_password_variables,
     name_system_folder,
     needs_password,
-    remove_passwords,
+    require_no_refusal,
 )
 from dscheck.recording.systems.server_settings import ServerSettings
 from dscheck.recording.systems.system import NoEffect, System
@@ -97,8 +99,16 @@ class Application(LibrarySystem):
             raise DscheckError(f"there is no role {role!r:.80}. {suggest(str(role), self.roles)}")
         replicas = Replicas(node for node in self.nodes if node.role == role)
         replicas.system = self.roles[role].system
-        replicas.password = self._private_password if needs_password(self.roles[role]) else ""
+        if self._get_password(role):
+            replicas._request_password = partial(self._hand_out_password, role)
         return replicas
+
+    def _get_password(self, role: str) -> str:
+        return self._private_password if needs_password(self.roles[role]) else ""
+
+    def _hand_out_password(self, role: str) -> str:
+        self._named_passwords.add(role)
+        return self._private_password
 
     def run_on(self, role: str, statement: str, *values: Any) -> Any:
         """Run a statement on a built-in system, such as SQL or a command of Redis, and return its result.
@@ -117,6 +127,8 @@ class Application(LibrarySystem):
 
     def start(self) -> None:
         self._systems: dict[str, System] = {}
+        self._named_passwords: set[str] = set()
+        """The roles whose `url` or `password` the test has used."""
         if not self.roles:
             raise DscheckError(f"{type(self).__name__} has no nodes: define `roles`")
         if self.initial_size is not None or self.advertises:
@@ -124,12 +136,20 @@ class Application(LibrarySystem):
         super().start()
 
     def stop(self) -> None:
+        """Raises DscheckError if a client lacked a password, since that may look like a violation."""
+        systems: dict[str, System] = vars(self).get("_systems", {})
+        unnamed = [role for role in systems if self._get_password(role) and role not in self._named_passwords]
+        texts = [str(sys.exception() or ""), *(systems[role]._describe_refused_logins() for role in unnamed)]
         super().stop()
-        for role, system in vars(self).get("_systems", {}).items():
+        for role, system in systems.items():
             system.stop()
             for node, server in zip(self.replicas_of(role), system.servers, strict=False):
                 if server._log.is_file():
                     server._log.rename(self.folder / f"{node.name}.log")
+        if unnamed:
+            texts += (log.read_text("utf-8", errors="replace") for log in self.folder.glob("*.log"))
+        for role in unnamed:
+            require_no_refusal(role, self.roles[role], "\n".join(texts))
 
     def _create_nodes(self, *, is_reached: bool) -> list[Node]:
         nodes = super()._create_nodes(is_reached=is_reached)
@@ -189,7 +209,7 @@ class Application(LibrarySystem):
             system = self._systems[name] = system_class(folder, network=network)
             system.server_settings = ServerSettings(settings, system_class._setting_rules)
             system.syncs = self.syncs or system.server_settings.concern_syncing
-            system._start_as_role(role.statements, nodes.password)
+            system._start_as_role(role.statements, self._get_password(name))
         except (DscheckError, NoEffect, ConnectionError) as error:
             raise DscheckError(f"cannot start the role {name}: {error}") from error
         ports = getattr(system, "ports", None) or [parse_url(system.url).port or 0]
@@ -207,14 +227,14 @@ class Application(LibrarySystem):
             except KeyError:
                 raise DscheckError(f"the user {role.user} of the role {node.role} does not exist") from None
             os.chown(node.folder, user.pw_uid, user.pw_gid)
-        roles = {name: self.replicas_of(name) for name in self.roles}
-        command = remove_passwords(split_command(self.command(node)), node, roles)
+        command = split_command(self.command(node))
         variables: dict[str, object] = {
             name: self._fill_in(value, node) for name, value in role.environment.items()
         }
         variables.update(self.environment(node))
-        for name, password in list_password_variables(roles).items():
-            variables.setdefault(name, password)
+        if self._private_password:
+            for name in list_password_variables(self.roles):
+                variables.setdefault(name, self._private_password)
         is_current = get_runtime().has_project_environment
         if is_current:
             command = self._provide_port(node, command, variables)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Final, NamedTuple
 
@@ -19,6 +20,8 @@ class _Login(NamedTuple):
     """What precedes the host in the URL if there is no password."""
     variable: str = ""
     """Where the system's own client looks for the password."""
+    refusal: str = ""
+    """Matches what the server or a driver says about a missing password."""
 
 
 _POSTGRES: Final = "postgresql://{login}{address}/postgres"
@@ -32,12 +35,19 @@ _URLS: Final = {
     **dict.fromkeys(("kafka", "memcached", "zookeeper"), "{address}"),
 }
 """The built-in systems that can be a role, each with the form of its URL."""
+_POSTGRES_REFUSAL: Final = (
+    "password authentication failed|no password supplied|no password was provided|empty password returned"
+)
 _LOGINS: Final = {
-    **dict.fromkeys(("postgres", "postgres-replica"), _Login("postgres", "postgres@", "PGPASSWORD")),
-    **dict.fromkeys(("mariadb", "mysql"), _Login("root", "root@", "MYSQL_PWD")),
-    **dict.fromkeys(("redis", "valkey"), _Login("", "", "REDISCLI_AUTH")),
-    "nats": _Login("dscheck", ""),
-    "rabbitmq": _Login("guest", "guest:guest@"),
+    **dict.fromkeys(
+        ("postgres", "postgres-replica"), _Login("postgres", "postgres@", "PGPASSWORD", _POSTGRES_REFUSAL)
+    ),
+    **dict.fromkeys(
+        ("mariadb", "mysql"), _Login("root", "root@", "MYSQL_PWD", "Access denied for user 'root'")
+    ),
+    **dict.fromkeys(("redis", "valkey"), _Login("default", "", "REDISCLI_AUTH", "NOAUTH|WRONGPASS")),
+    "nats": _Login("dscheck", "", "", "authentication error|Authorization Violation"),
+    "rabbitmq": _Login("guest", "guest:guest@", "", "login refused|ACCESS_REFUSED"),
 }
 """The systems that have a password in real time."""
 
@@ -100,8 +110,7 @@ class Replicas(tuple[Node, ...]):
     """The nodes of a role. The properties in the singular are those of the first."""
 
     system = ""
-    password = ""
-    """Empty in a simulation, and for a system that has none."""
+    _request_password: Callable[[], str] = staticmethod(str)
 
     @property
     def host(self) -> str:
@@ -120,9 +129,14 @@ class Replicas(tuple[Node, ...]):
         return ",".join(node.address for node in self)
 
     @property
+    def password(self) -> str:
+        """Empty in a simulation, and for a system that has none."""
+        return self._request_password()
+
+    @property
     def url(self) -> str:
-        user, open_login, _ = _LOGINS.get(self.system, _Login("", ""))
-        login = format_login(user, self.password) if self.password else open_login
+        account = _LOGINS.get(self.system, _Login("", ""))
+        login = format_login(account.user, self.password) if self.password else account.open_login
         return _URLS.get(self.system, "http://{address}").format(login=login, address=self.address)
 
     def __format__(self, _: str) -> str:
@@ -147,30 +161,19 @@ def needs_password(role: Role) -> bool:
     return role.system in _LOGINS and not role.is_open
 
 
-def list_password_variables(roles: Mapping[str, Replicas]) -> dict[str, str]:
-    """Return the variables with which `psql`, libpq, `mysql` and `redis-cli` need only a host and a port."""
-    variables = {_LOGINS[role.system].variable: role.password for role in roles.values() if role.password}
-    return {name: password for name, password in variables.items() if name}
+def list_password_variables(roles: Mapping[str, Role]) -> list[str]:
+    """Return the variables with which libpq, `mysql` and `redis-cli` need only a host and a port."""
+    variables = (_LOGINS[role.system].variable for role in roles.values() if needs_password(role))
+    return list(filter(None, variables))
 
 
-def remove_passwords(command: Sequence[str], node: Node, roles: Mapping[str, Replicas]) -> list[str]:
-    """Return a command that `ps` may show. Raises DscheckError if it cannot do without a password.
-
-    Most drivers of PostgreSQL read PGPASSWORD, while those of the other systems read no variable.
-    """
-    words = list(command)
-    protected = {name: role for name, role in roles.items() if role.password}
-    for role in protected.values():
-        words = [word.replace(format_login("postgres", role.password), "postgres@") for word in words]
-    text = " ".join(words)
-    if shown := [name for name, role in protected.items() if role.password in text]:
-        name = next((name for name in shown if protected[name].address in text), shown[0])
+def require_no_refusal(name: str, role: Role, text: str) -> None:
+    """Raise DscheckError if logs or errors show that a client lacked the password of a role's system."""
+    if match := re.search(_LOGINS[role.system].refusal, text):
         raise DscheckError(
-            f"`ps` would show the password of {name} in the command of the role {node.role}: pass it in a "
-            f'variable, as in environment={{"URL": "{{{name}.url}}"}}, or give the role {name} '
-            "`is_open=True`, which admits every user of this machine"
+            f"the role {name} has a password, which a client lacked ({match[0]}): pass it {{{name}.url}} or "
+            f"{{{name}.password}}; or give the role `is_open=True`, which admits every user of this machine"
         )
-    return words
 
 
 def name_system_folder(role: str) -> str:

@@ -311,6 +311,10 @@ class System(ABC, metaclass=aliases.Overridable):
         """
         return "" if self.schema_name or get_runtime().is_simulated else create_password()
 
+    def _describe_refused_logins(self) -> str:
+        """Return what a running server knows about refused logins, if it does not log them."""
+        return ""
+
     def _start_as_role(self, scripts: Sequence[str], password: str = "") -> None:
         """Start the system for an application's own clients, and run its scripts, such as a schema."""
         self._is_role, self._private_password = True, password

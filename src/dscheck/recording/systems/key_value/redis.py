@@ -192,6 +192,9 @@ class Redis(System):
                 raise NoEffect(str(error)) from error
         return connection
 
+    def _describe_refused_logins(self) -> str:
+        return (self.servers and _try_command(self.connect_locally, 0, "INFO", "errorstats")) or ""
+
     def connect_locally(self, node: int) -> RespConnection:
         """Connect from a node's host to the server on that host."""
         if self.key_space:

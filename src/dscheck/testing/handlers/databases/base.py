@@ -16,7 +16,6 @@ from enum import Enum, auto
 from typing import Any, ClassVar, Final, Self
 from urllib.parse import unquote, urlsplit
 
-from dscheck.common.errors import DscheckError
 from dscheck.common.simplifications import simplification
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.footprints import Footprint, FootprintLog
@@ -290,26 +289,6 @@ def open_store(database: Database) -> Store:
         atexit.register(database.close)
         add_open_database(database)
     return database._store
-
-
-def remove_passwords(command: Sequence[str]) -> tuple[list[str], dict[str, str]]:
-    """Return a command whose URLs `ps` may show, and the variables with which they still work.
-
-    The relay of a private server needs no password from the test's own user, except for PostgreSQL, whose
-    drivers find it in a variable.
-    """
-    words, variables = list(command), dict[str, str]()
-    for database in open_databases:
-        login = f"{database.user}:{database.password}@"
-        is_private = database.password and not database._store.server_url
-        if not is_private or not any(login in word for word in words):
-            continue
-        if database._store.name == "postgres":
-            if variables:  # it can hold only one
-                raise DscheckError("`ps` would show a password in the command: give the URLs with env=")
-            variables["PGPASSWORD"] = database.password
-        words = [word.replace(login, database.user and f"{database.user}@") for word in words]
-    return words, variables
 
 
 def _interrupt_on_termination() -> None:

@@ -21,7 +21,6 @@ from dscheck.common.launching.denials import explain_denied_write
 from dscheck.common.launching.sandbox import Sandbox
 from dscheck.recording.processes import Server, split_command
 from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
-from dscheck.testing.handlers.databases.base import remove_passwords
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.programs.idleness import IdlenessProbe
 from dscheck.testing.handlers.programs.sockets import Sockets, list_sockets
@@ -74,8 +73,7 @@ class Program:
                 "run this test in a container"
             )
         access = Access.parse(env, writable)
-        self.words, passwords = remove_passwords(split_command(words))
-        self.env, self.max_sleep = {**access.variables, **passwords}, max_sleep
+        self.words, self.env, self.max_sleep = split_command(words), dict(access.variables), max_sleep
         self._writable = access.writable
         self._cwd = Path(cwd or "").resolve()
         if not self.words:
