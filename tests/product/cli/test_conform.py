@@ -158,7 +158,7 @@ def test_hang_is_undecided_and_ends_the_program_and_its_children(monkeypatch: py
 
 @pytest.mark.slow
 def test_exit_is_noticed_although_a_child_keeps_the_output_open() -> None:
-    result = conform("if late: import signal; os._exit(7) if os.fork() else signal.pause()", "--writable=.")
+    result = conform("if late: import signal; os._exit(7) if os.fork() else signal.pause()")
     assert (result.exit_code, "exited with status 7" in result.output) == (1, True)
 
 
