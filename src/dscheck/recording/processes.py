@@ -208,7 +208,8 @@ class Server:
                 variables,
                 log=log,
                 user=self._user,
-                enter_network=self._host.enter if self._host.has_own_network else None,
+                prepare=self._host.enter,
+                has_own_network=self._host.has_own_network,
                 bound_files={HOSTS_FILE: str(self._hosts_file)} if self._hosts_file else {},
             )
         self._supervisor, self._pid = program.supervisor, program.pid

@@ -325,7 +325,7 @@ def test_a_write_outside_the_nodes_folders_is_listed(boot, tmp_path, isolate):
     machine = boot(["sh", "-c", f"echo > own; echo > /dev/null; echo > {tmp_path}/state"], isolate=isolate)
     machine.run(0, SECOND)
     assert machine.caveats.outside_files == {f"{tmp_path}/state"}
-    assert (tmp_path / "state").exists() != isolate
+    assert not (tmp_path / "state").exists()
 
 
 @pytest.mark.slow

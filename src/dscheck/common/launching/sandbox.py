@@ -158,7 +158,8 @@ class Sandbox:
         folder: str | None = None,
         inherits: bool = True,
         user: struct_passwd | None = None,
-        enter_network: Callable[[], None] | None = None,
+        prepare: Callable[[], None] | None = None,
+        has_own_network: bool = False,
         bound_files: Mapping[str, str] | None = None,
     ) -> Started:
         """Start a program. Raises OSError if it cannot be executed, or DscheckError if not confined.
@@ -171,7 +172,8 @@ class Sandbox:
             folder: Its working folder, if that is not the project.
             inherits: Whether it gets the usual variables of dscheck's environment.
             user: The user that it runs as, if dscheck is root.
-            enter_network: Moves a new process to a network namespace, in which it may listen anywhere.
+            prepare: It is called in the new process, which becomes the supervisor and leads the session.
+            has_own_network: Whether `prepare` enters a network namespace, in which it may listen anywhere.
             bound_files: For each of these paths, the file that it sees there, if it gets a namespace.
         """
         register_copied(variables)
@@ -193,7 +195,7 @@ class Sandbox:
                 namespaces=self._open_namespaces(stack),
                 views=self._views,
                 bound_files=dict(bound_files or {}),
-                is_local=self._is_confined and enter_network is None,
+                is_local=self._is_confined and not has_own_network,
             )
             process = subprocess.Popen(
                 build_script_command(supervisor.__name__),
@@ -203,7 +205,7 @@ class Sandbox:
                 bufsize=0,
                 pass_fds=(*streams.values(), *held, *request["namespaces"]),
                 start_new_session=True,
-                preexec_fn=enter_network,
+                preexec_fn=prepare,
             )
             return self._complete_start(Started(process), request)
 

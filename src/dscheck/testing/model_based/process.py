@@ -123,7 +123,7 @@ class LineProcess:
         if line := self._sandbox.find_denied_write(text):
             raise DscheckError(explain_denied_write(self._name, line))
 
-    def end_input(self, timeout: float = _EXIT_SECONDS) -> str:
+    def end_input(self, timeout: float) -> str:
         """Close the process's input, and return how it has failed; empty if it exits with status 0.
 
         Raises TimeoutError if it is still running after `timeout` seconds.
