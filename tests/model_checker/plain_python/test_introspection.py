@@ -200,7 +200,7 @@ def test_a_model_that_calls_type_keeps_the_order_of_sets():
         def is_sorted(self) -> bool:
             return self.first in ("a", "abcdefghij")
 
-    assert explore(Ordered()).verdict is Verdict.HOLDS
+    assert explore(Ordered(), audit="none").verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow

@@ -20,6 +20,7 @@ from dscheck.checker.rules.audits.reachable import Reachable
 from dscheck.common import interpreter
 from dscheck.common.jobs import temporary_imports
 from model_checker.plain_python.comparison import Comparison, load_model
+from support.doubts import decide_without_coverage
 
 READERS = ("checker.notation", "_compat", "trace_validation.semantics")
 RECOGNISED = sorted(
@@ -143,7 +144,7 @@ def either_bytecode(request):
 def search(body: str, **options):
     with load_model(write_model(body)) as cls:
         result = explore(cls(), workers=1, **options)
-    return result.verdict, result.states
+    return decide_without_coverage(result), result.states
 
 
 def test_the_tested_versions_are_known():

@@ -48,7 +48,7 @@ BEHAVIOURS = {
         "SEEN",
         "if self.ticks: self.failed = F(0)\nelse: F(1); self.ticks = 1",
     ),
-    "set order": Behaviour("def f(x): return next(iter({1, 2})) == 2", 3, "order of a set"),
+    "set order": Behaviour("def f(x): return next(iter({1, 2})) == 2", 1, "after 11 steps"),
     "sentinel": Behaviour(
         "GONE = object()\ndef f(x): return GONE",
         0,

@@ -80,6 +80,8 @@ _PART: Final = 0.8
 _PART_FOR_SERVICES: Final = 0.6
 """Of that, for instrumenting their code."""
 _MAX_SEARCHED_AGAIN: Final = 5_000_000
+_MAX_STARTS: Final = 1_000
+"""A `setup` with more runs is repeated only on request."""
 _CACHED_STATES: Final = 500
 
 
@@ -129,7 +131,7 @@ def audit_set_order(
         return
     _audit_search(system, report, stored, budget, mode, depth)
     require_chosen_orders(system)
-    _audit_setup(system)
+    _audit_setup(system, mode)
     if system.spec is not None:
         _audit_search(system.spec, report, None, budget, mode, depth)
 
@@ -153,15 +155,17 @@ def sample_set_order(
                     )
 
 
-def _audit_setup(system: System) -> None:
-    model = system.model
+def _audit_setup(system: System, mode: str) -> None:
+    model, findings = system.model, system.set_orders
     with running_alone():
-        if SetUses(model, _list_stored(system)).may_show_order([type(model).setup], (), is_step=True):
-            from dscheck.checker.rules.audits.setup_orders import find_setup_dependences
+        if not SetUses(model, _list_stored(system)).may_show_order([type(model).setup], (), is_step=True):
+            return
+        if mode == "sample" and len(model.layout.starts) + len(model.layout.repeated_starts) > _MAX_STARTS:
+            findings.sampled.add("setup")
+            return
+        from dscheck.checker.rules.audits.setup_orders import find_setup_dependences
 
-            system.set_orders.dependences += [
-                Dependence(site, "setup") for site in find_setup_dependences(model)
-            ]
+        findings.dependences += [Dependence(site, "setup") for site in find_setup_dependences(model)]
 
 
 def require_chosen_orders(system: System) -> None:

@@ -42,6 +42,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.declaration import at
 from dscheck.checker.notation.properties import before
 from dscheck.checker.notation.run import Disabled
+from dscheck.checker.notation.tables import each
 from dscheck.checker.rules.audits.key_uses.behaviors import apply_behavior
 from dscheck.checker.rules.audits.key_uses.equivalents import GET_ITEM, describe_getter, find_equivalent
 from dscheck.checker.rules.audits.key_uses.expressions import Call, Expressions
@@ -562,6 +563,12 @@ def _send(code: Expressions, _: Any, call: Call) -> Value:
     return NONE
 
 
+def _fill_table(code: Expressions, _: Any, call: Call) -> Value:
+    """The table that it is assigned to has the keys."""
+    code.heap.add(table := code.heap.create(call.site, dict), Part.ANY, unite(call.arguments))
+    return only(table)
+
+
 def _list_instances(code: Expressions, function: Any, call: Call) -> Value:
     heap = code.heap
     classes = tuple(one.constant for one in unite(call.arguments[1:]))
@@ -599,6 +606,7 @@ _WITHOUT_KEYWORDS: Final[dict[Any, _Rule]] = {
     **dict.fromkeys((list, tuple, deque, set, frozenset), _collect),
     **dict.fromkeys((iter, reversed, chain, chain.from_iterable), _chain),
     **dict.fromkeys((copy, deepcopy), _copy),
+    each: _fill_table,
     **dict.fromkeys((require, choose), _guard),
     **dict.fromkeys((Node.send, Node.reply, Node.broadcast), _send),
     **dict.fromkeys((map, starmap, filter, filterfalse), _apply_to_items),
