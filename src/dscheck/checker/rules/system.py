@@ -125,7 +125,6 @@ class System(CompiledModel):
         self.stand_in_audit = StandInAudit(self, self.direct)
         self.identity_audit = IdentityAudit(self, self.direct, self.sampled_runs)
         self.set_orders = SetOrderFindings()
-        self.set_order_dependences = self.set_orders.dependences
         self._chosen_orders = frozenset() if is_abstract else model.layout.precision.set_orders
         self._properties, self._only, self._seed = properties, only, seed
         self._unsplit = unsplit

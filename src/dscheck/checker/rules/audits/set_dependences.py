@@ -85,10 +85,3 @@ class SetOrderFindings:
 
 def _name_doubt(method: str) -> str:
     return name_doubt("set-order", method)
-
-
-SAMPLED_ORDERS = ""
-
-
-def warn_of_order(_: object) -> tuple[str, ...]:
-    return ()

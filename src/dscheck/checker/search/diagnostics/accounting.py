@@ -169,7 +169,3 @@ def _find_omissions(system: System, result: Result) -> Iterator[Omission]:
             qualified_names = ", ".join(f"{spec}.{name}" for name in names)
             remedy = f"state it in {system.model} too"
             yield Omission(qualified_names, len(names), reason, remedy, ignored=True)
-
-
-def find_unaudited(system: System) -> Iterator[Doubt]:
-    yield from system.build_audit_account().doubts
