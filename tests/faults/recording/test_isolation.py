@@ -15,7 +15,7 @@ import pytest
 from dscheck.common.errors import DscheckError
 from dscheck.common.launching.access import Access, grant
 from dscheck.common.launching.denials import find_denied_write
-from dscheck.common.launching.sandbox import Sandbox
+from dscheck.common.launching.sandbox import Sandbox, capture_output
 from dscheck.common.redaction import redact
 from dscheck.recording.processes import Server, describe_denied_writes, describe_private_files
 from dscheck.recording.systems import resolve_system
@@ -190,6 +190,16 @@ def test_invalid_access_is_refused(options: dict[str, object], message: str) -> 
 def test_a_denied_write_is_recognised_in_each_language(line: str) -> None:
     assert find_denied_write(f"ready\n{line}\nbye", has_namespace=False) == line
     assert not find_denied_write(line, has_namespace=True)
+
+
+@pytest.mark.slow
+def test_go_run_keeps_its_build_cache(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("GOCACHE", raising=False)
+    (project / "go").write_text("#!/bin/sh\necho a > $GOCACHE/entry; echo b > ~/notes")
+    (project / "go").chmod(0o755)
+    capture_output(["./go", "run", "."], 60)
+    assert (project.parent / "home/.cache/go-build/entry").exists()
+    assert (project.parent / "home/notes").read_text() == "precious"
 
 
 @pytest.mark.slow

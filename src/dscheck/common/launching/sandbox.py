@@ -18,6 +18,7 @@ import subprocess
 import weakref
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
+from itertools import pairwise
 from select import select
 from tempfile import TemporaryDirectory, TemporaryFile
 from threading import Lock
@@ -186,12 +187,13 @@ class Sandbox:
         if user is not None:
             options |= {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
         self._is_confined = not (self._is_tool or is_confinement_off())
+        caches = _share_go_cache(command, options["env"]) if self._is_confined and user is None else []
         with self._lock, ExitStack() as stack:
             request = supervisor.Request(
                 command=list(command),
                 options=options | streams,
                 parent=os.getpid(),
-                files=self._plan_files(options["env"], own, folder) if self._is_confined else None,
+                files=self._plan_files(options["env"], own, folder, caches) if self._is_confined else None,
                 namespaces=self._open_namespaces(stack),
                 views=self._views,
                 bound_files=dict(bound_files or {}),
@@ -231,9 +233,9 @@ class Sandbox:
         return (inherit_variables() if inherits else {}) | places | {"TMPDIR": self.temporary}
 
     def _plan_files(
-        self, environment: Mapping[str, str], own: Mapping[str, str], folder: str | None
+        self, environment: Mapping[str, str], own: Mapping[str, str], folder: str | None, caches: list[str]
     ) -> supervisor.Files:
-        writable = [*self.access.writable, *work_folders, f"{self._folder}/files"]
+        writable = [*self.access.writable, *work_folders, *caches, f"{self._folder}/files"]
         home = os.path.realpath(os.path.expanduser("~"))
 
         def is_private(path: str) -> bool:
@@ -274,6 +276,22 @@ class Sandbox:
             for parent, folders, names in os.walk(upper):
                 folders[:] = sorted(one for one in folders if one != "__pycache__" and one[0] != ".")
                 yield from (os.path.relpath(f"{parent}/{name}", upper) for name in sorted(names))
+
+
+def _share_go_cache(command: Sequence[str], environment: dict[str, str]) -> list[str]:
+    """For `go run`, set GOCACHE to the user's build cache, and return that as a path that stays writable.
+
+    It holds none of the user's data. A private one would have to compile the standard library in each test.
+    """
+    if ("go", "run") not in pairwise(map(os.path.basename, command)):
+        return []
+    caches = environment.get("XDG_CACHE_HOME") or f"{environment['HOME']}/.cache"
+    if os.path.isabs(cache := environment.get("GOCACHE") or f"{caches}/go-build"):
+        with suppress(OSError):
+            os.makedirs(cache, exist_ok=True)
+            environment["GOCACHE"] = os.path.realpath(cache)
+            return [environment["GOCACHE"]]
+    return []
 
 
 def _suits_overlay(project: str) -> bool:
