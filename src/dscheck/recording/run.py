@@ -404,7 +404,7 @@ class Run:
             raise
         finally:
             failures = nodes.collect_failures(self._redact)
-            denials = describe_denied_writes(database.servers)
+            denials = list(map(self._redact, describe_denied_writes(database.servers)))
             if denials and (failures or findings):  # the sandbox may be the cause
                 seen = [*findings, *failures][0].sentence.partition("\n")[0]
                 inconclusive.append(Doubt(f"{seen}, but {denials.pop(0)}", name="denied-write"))
@@ -428,7 +428,7 @@ class Run:
                 + Account(
                     assumptions=(
                         *load.assumptions,
-                        *map(self._redact, denials),
+                        *denials,
                         *describe_private_files(database.servers),
                     ),
                     allow_vacuous=self.allow_vacuous and not inconclusive,
@@ -446,6 +446,7 @@ class Run:
         return {
             "account": account.to_json(),
             "last_error": self._redact(load.progress.last_error),
+            "denied_writes": denials,
             NODE_FAILURES: [failure._asdict() for failure in failures],
             FINDINGS: [finding._asdict() for finding in findings],
         }

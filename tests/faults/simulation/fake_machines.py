@@ -124,6 +124,7 @@ class FakeHost(Host):
     is_virtual = True
 
     def __init__(self, program: type[Echo]) -> None:
+        super().__init__()
         self._program = program
         self.machines: list[FakeMachine] = []
 

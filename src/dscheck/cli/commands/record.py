@@ -487,6 +487,10 @@ def _report_run(
         show(errors, err=True)
     show([Line("note", f"report: {page}")], err=True)
     if result.verdict is Verdict.VIOLATED:
+        show(
+            [Line("warning", f"this may be the cause: {text}") for text in run_info["denied_writes"]],
+            err=True,
+        )
         if run_info["level"] not in ("", "default", *result.requested_levels):
             show([Line("note", f"{run_info['system']} ran in the mode {run_info['level']}")], err=True)
         what = "faults" if result.history.events else "workload"

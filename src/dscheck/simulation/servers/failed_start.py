@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.launching.denials import advise_on_writes
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.search.failure_doubts import describe_denials
@@ -36,6 +37,8 @@ def _list_restrictions(world: ServerWorld) -> Iterator[str]:
     caveats = Caveats()
     for node in world.programs.values():
         caveats.update(node.machine.caveats)
+    if caveats.outside_files:
+        yield f"{world.machine_host.describe_outside_files(caveats.outside_files)}; {advise_on_writes()}"
     if caveats.denials:
         yield describe_denials(caveats)
     if failure := world.machine_host.isolation_failure:
