@@ -102,7 +102,7 @@ def test_a_replay_shows_whether_the_process_is_still_stuck(model):
 @pytest.mark.slow
 def test_keep_going_checks_the_properties_too():
     result = explore(Ticks(), keep_going=True)
-    assert result.sentence() == "Ticks gets stuck"
+    assert str(result).startswith("Ticks gets stuck\n")
     assert [entry.verdict for entry in result.verdicts] == [Verdict.HOLDS, Verdict.VIOLATED]
 
 

@@ -35,7 +35,7 @@ from dscheck.checker.search.reports.junit import render_junit
 from dscheck.checker.search.reports.sarif import render_sarif
 from dscheck.common.account import Account
 from support.command import dscheck
-from support.doubts import list_doubts
+from support.doubts import list_doubts, name_doubts
 
 
 class Proposer(Node):
@@ -172,11 +172,11 @@ def test_a_goal_within_the_bound_is_not_enough(engine):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
-def test_a_depth_decides_safety_and_leaves_out_liveness(engine):
-    result = explore(Shop, depth=1, engine=engine)
+def test_a_depth_decides_safety_and_leaves_liveness_in_doubt(engine):
+    assert "liveness:shipped" in name_doubts(explore(Shop, depth=1, engine=engine))
+    result = explore(Shop, depth=1, engine=engine, allow_vacuous=True)
     assert result.exit_code == 0
     assert result.sentence().startswith("Shop: safety holds up to depth 1 (")
-    assert [omission.what for omission in result.account.left_out] == ["shipped"]
     walked = {goal.name for goal in result.goals if goal.is_only_walked}
     assert list_passed(result) == {"ordered_first", "search", *walked}
     assert explore(Shop, depth=10, engine=engine).sentence().startswith("Shop holds in all")
@@ -273,7 +273,7 @@ def test_a_depth_that_cuts_off_every_operation_tests_nothing():
         checked.name for checked in explore(model, depth=0).properties if checked.kind == "linearizable"
     )
     assert explore(model, depth=0, properties=[name]).verdict is Verdict.UNDECIDED
-    assert explore(model, depth=3, properties=[name])
+    assert f"vacuous:{name}" not in name_doubts(explore(model, depth=3, properties=[name]))
 
 
 @pytest.mark.slow

@@ -43,11 +43,11 @@ class Triggered(Request):
 
 @pytest.mark.slow
 def test_holds_lists_the_properties_on_the_terminal_and_the_page() -> None:
-    result = explore(Checked)
+    result = explore(Checked, accept="vacuous:answered")
     assert "\n  checked   small, answered\n  reached   last after 2 steps\n" in str(result)
     assert "<th>checked<td>small, answered" in result.to_html()
     assert dict(explore(Checked, properties=["small"]).summary_rows())["checked"] == "small"
-    assert dict(explore(Checked, depth=1).summary_rows())["checked"] == "small"
+    assert dict(explore(Checked, depth=1, allow_vacuous=True).summary_rows())["checked"] == "small"
     assert "checked" not in dict(explore(Checked, states=1).summary_rows())
 
 

@@ -214,4 +214,4 @@ def test_a_resumed_search_accepts_what_its_command_did(tmp_path: Any) -> None:
         for word in ("--accept", name)
     ]
     assert dscheck(*search, *accept, "--states", 5).exit_code == 3
-    assert dscheck("resume", tmp_path).exit_code == 0
+    assert dscheck("resume", tmp_path, "--states", 1_000).exit_code == 0

@@ -93,10 +93,10 @@ def check(path: Path, **options: Any) -> Result:
     return explore(catalogue.load_class(path, ""), **options)
 
 
-def get_warning(result: Result) -> str:
-    [warning] = list_mistakes(result)
-    assert warning in list_mistakes(result)
-    return warning
+def get_doubt(result: Result) -> str:
+    [doubt] = list_mistakes(result)
+    assert doubt in map(str, result.account.doubts)
+    return doubt
 
 
 @pytest.mark.slow
@@ -119,41 +119,41 @@ def test_a_value_outside_its_annotation(
     step: str, value: str, annotation: str, direct: str, tmp_path: Path
 ) -> None:
     result = check(write(tmp_path, step), direct=direct)
-    assert result.verdict is Verdict.HOLDS
-    assert get_warning(result).startswith(f"{value} after step(s1), but `")
-    assert get_warning(result).endswith(f"` is annotated {annotation}")
+    assert result.verdict is Verdict.UNDECIDED
+    assert get_doubt(result).startswith(f"{value} after step(s1), but `")
+    assert get_doubt(result).endswith(f"` is annotated {annotation}")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("network", ["set", "bag", "persistent", "fifo"])
 def test_a_field_of_a_message_outside_its_annotation(network: str, tmp_path: Path) -> None:
     result = check(write(tmp_path, "s.send(s, Vote(answer='Yes'))", network=network))
-    assert get_warning(result).startswith("Vote(answer='Yes') s1->s1 is in flight after ")
-    assert get_warning(result).endswith("but `answer` is annotated Literal['yes', 'no']")
+    assert get_doubt(result).startswith("Vote(answer='Yes') s1->s1 is in flight after ")
+    assert get_doubt(result).endswith("but `answer` is annotated Literal['yes', 'no']")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"walks": 5}, {"depth": 2}, {"workers": 2}])
 def test_every_kind_of_search_names_the_step(options: dict[str, Any], tmp_path: Path) -> None:
-    assert "s1.ready = 1 after step(s1)" in get_warning(check(write(tmp_path, "s.ready = 1"), **options))
+    assert "s1.ready = 1 after step(s1)" in get_doubt(check(write(tmp_path, "s.ready = 1"), **options))
     assert list_mistakes(check(write(tmp_path), **options)) == ()
 
 
 def test_symmetry_names_the_node_of_the_step(tmp_path: Path) -> None:
     path = write(tmp_path, "s.ready = 1", members="first = None\ndef setup(self): self.make(Server, 3, 's')")
-    warning = get_warning(check(path, symmetry="on"))
-    assert f".ready = 1 after step({warning[:2]})" in warning
+    doubt = get_doubt(check(path, symmetry="on"))
+    assert f".ready = 1 after step({doubt[:2]})" in doubt
 
 
 @pytest.mark.slow
 def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
     result = check(write(tmp_path, members="second: Server = var(None)"))
-    assert get_warning(result) == "second = None at the start, but `second` is annotated Server"
+    assert get_doubt(result) == "second = None at the start, but `second` is annotated Server"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("condition", "warning"),
+    ("condition", "doubt"),
     [
         ("s.role == 'Leader'", "`s.role` is compared with `'Leader'`, which Literal["),
         ("s.role in ('leader', 'candidate')", "`'candidate'`"),
@@ -179,16 +179,16 @@ def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
         ("s.colour == Colour.RED or Colour.BLUE", "`Colour.BLUE` is always true"),
     ],
 )
-def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) -> None:
-    text = get_warning(check(write(tmp_path, condition=condition)))
+def test_a_mistake_in_a_condition(condition: str, doubt: str, tmp_path: Path) -> None:
+    text = get_doubt(check(write(tmp_path, condition=condition)))
     assert text.startswith("safe (cluster.py, line 63): ")
-    assert warning in text
+    assert doubt in text
 
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
-    ("step", "members", "warning"),
+    ("step", "members", "doubt"),
     [
         ("s.ready == True", "", "`s.ready == True` has no effect"),
         ("ready = True", "", "`ready = ...` sets a local name that is never read"),
@@ -213,8 +213,8 @@ def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) 
         ),
     ],
 )
-def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path: Path) -> None:
-    assert warning in get_warning(check(write(tmp_path, step, members=members)))
+def test_code_without_an_effect(step: str, members: str, doubt: str, tmp_path: Path) -> None:
+    assert doubt in get_doubt(check(write(tmp_path, step, members=members)))
 
 
 @pytest.mark.slow
@@ -279,28 +279,28 @@ def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
 def test_a_function_that_a_method_uses_is_checked(tmp_path: Path) -> None:
     path = write(tmp_path, condition="leads(s)")
     path.write_text(path.read_text() + "def leads(s: Server): return s.role == 'Leader'\n")
-    assert get_warning(check(path)).startswith("leads (cluster.py, line 65): `s.role` is compared")
+    assert get_doubt(check(path)).startswith("leads (cluster.py, line 65): `s.role` is compared")
 
 
 @pytest.mark.slow
-def test_a_proof_warns_too(tmp_path: Path) -> None:
+def test_a_proof_has_these_doubts_too(tmp_path: Path) -> None:
     proof = prove(catalogue.load_class(write(tmp_path, condition="s.role == 'Leader'"), ""))
-    assert proof.verdict is Verdict.HOLDS
-    assert ["`s.role` is compared with `'Leader'`" in warning for warning in list_mistakes(proof)] == [True]
+    assert proof.verdict is Verdict.UNDECIDED
+    assert "`s.role` is compared with `'Leader'`" in proof.sentence()
 
 
 @pytest.mark.slow
-def test_a_mistake_fails_a_strict_run(tmp_path: Path) -> None:
+def test_a_mistake_needs_its_acceptance(tmp_path: Path) -> None:
     path = write(tmp_path, "s.role = 'Leader'", "s.ready")
-    assert dscheck("explore", path).exit_code == 0
-    strict = dscheck("explore", path, "--strict")
-    assert strict.exit_code == 3
-    assert "a strict check allows no warning: s1.role = 'Leader' after step(s1)" in strict.output
+    refused = dscheck("explore", path)
+    assert refused.exit_code == 3
+    assert "s1.role = 'Leader' after step(s1)" in refused.output
+    assert dscheck("explore", path, *refused.output.split(" anyway, use ")[1].split()).exit_code == 0
 
 
 @pytest.mark.slow
 def test_a_message_takes_positional_arguments(tmp_path: Path) -> None:
-    assert dscheck("explore", write(tmp_path, "s.send(s, Vote('no'))")).exit_code == 0
+    assert list_mistakes(check(write(tmp_path, "s.send(s, Vote('no'))"))) == ()
 
 
 @pytest.mark.slow

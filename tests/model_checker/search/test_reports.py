@@ -46,7 +46,7 @@ def test_a_finding_is_located_at_its_property(monkeypatch: pytest.MonkeyPatch) -
 def test_holds_has_no_sarif_result_and_undecided_is_a_warning() -> None:
     assert get_sarif_run(Ladder())["results"] == []
     entries = [(one["ruleId"], one["level"]) for one in get_sarif_run(Ladder(), states=2)["results"]]
-    assert entries == [("undecided", "warning"), ("warning", "warning")]
+    assert entries == [("undecided", "warning")]
     [entry] = get_sarif_run(Raises())["results"]
     assert entry["level"] == "error"
     assert get_sarif_run(Raises())["invocations"][0]["executionSuccessful"] is False

@@ -37,7 +37,9 @@ def test_actions_that_are_never_enabled_are_reported() -> None:
     result = explore(Greets(climbers=1, top=2))
     assert result.actions == {"climb": 4, "greet": 0, "look_down": 0, "on_hello": 0}
     assert result.never_enabled == ("greet", "look_down", "on_hello")
-    assert list_doubts(result) == ("never enabled in any of 4 states: greet, look_down, on_hello",)
+    assert list_doubts(result) == tuple(
+        f"never enabled in any of 4 states: {name}" for name in result.never_enabled
+    )
 
 
 def test_the_state_graph_has_all_states_and_transitions() -> None:

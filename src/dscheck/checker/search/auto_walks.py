@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.rules import phases
 from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.checker.search.forecast import Work, estimate_work, forecast_states, is_growing
+from dscheck.checker.search.reports.caveats import find_walk_doubts, list_notes
 from dscheck.checker.search.request import UNLIMITED_WALKS
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account
 from dscheck.common.limits import enforce_limits
 from dscheck.common.phases import Phase
 
@@ -199,11 +200,9 @@ def add_walks(result: Result, stats: WalkStats | None) -> Result:
         replace(goal, reached=True, is_only_walked=True) if goal.name in walked and not goal.reached else goal
         for goal in result.goals
     )
-    account = result.account
-    if stats is not None and stats.is_error_suspect and result.stop != "exhausted":
-        reason = f"deeper random walks were stopped: {stats.error}"
-        account += Account(untested=(Doubt(reason, name="walks-stopped"),))
-    return replace(result, auto_walks=stats, goals=goals, account=account)
+    result = replace(result, auto_walks=stats, goals=goals)
+    account = result.account + Account(untested=tuple(find_walk_doubts(result)))
+    return replace(result, account=account, notes=tuple(list_notes(result)))
 
 
 def _count_steps(violation: Result) -> int:

@@ -51,6 +51,13 @@ class EtcdRaft(Model):
     """Raft as in etcd's library: Ready batches, pipelined appends, heartbeats and snapshots."""
 
     pinned: ClassVar = (Count({}, 134_412, 2_066_016), Count({"nodes": 2, "extensions": True}, 5_322, 80_538))
+    # These steps need `extensions`.
+    accepted_doubts = (
+        "never-enabled:learn_term",
+        "never-enabled:report_term",
+        "never-enabled:send_snapshot",
+        "never-enabled:on_snapshot",
+    )
     nodes: int = param(3, "servers", least=1, most=64)
     terms: int = param(1, "bound: the highest term")
     entries: int = param(1, "bound: the longest log")

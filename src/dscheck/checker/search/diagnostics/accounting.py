@@ -43,7 +43,9 @@ def build_account(system: System, result: Result) -> Account:
         ),
         left_out=tuple(_find_omissions(system, result)),
         assumptions=tuple(_list_assumptions(model, result)),
-        accepted=request.accept,
+        # Only a finished search knows that an accepted doubt does not arise.
+        accepted=request.accept if result.is_finished else (),
+        declared=() if result.is_finished else request.accept,
         allow_vacuous=request.allow_vacuous,
         strict=request.strict and result.finding is None,
     )

@@ -257,9 +257,9 @@ def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
         return limit
     if not layout.can_happen("crash"):
         return ""
-    if down := next((node for node, up in layout.up.items() if not view.value(up)), None):
-        can_restart = "restart" in layout.budgets and view.value(layout.budgets["restart"])
-        return "" if can_restart else f"no budget is left to restart {down}"
+    down = next((node for node, up in layout.up.items() if not view.value(up)), None)
+    if down is not None and not view.value(layout.budgets["restart"]):
+        return f"no budget is left to restart {down}"
     awaited = next((node for node in layout.up if _awaits_crash(system, state, place, node)), None)
     return "" if awaited is None else f"no budget is left for a crash of {awaited}"
 

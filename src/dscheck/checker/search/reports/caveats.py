@@ -35,6 +35,14 @@ def find_coverage_doubts(result: SearchOutcome) -> Iterator[Doubt]:
     for name in result.never_enabled:
         yield Doubt(_describe_never_enabled(result, name), name=name_doubt("never-enabled", name))
     yield from _describe_stored_copies(result)
+    yield from find_walk_doubts(result)
+
+
+def find_walk_doubts(result: SearchOutcome) -> Iterator[Doubt]:
+    """A search of all states has covered whatever its walks would have."""
+    stats = result.auto_walks
+    if stats is not None and stats.is_error_suspect and result.stop != "exhausted":
+        yield Doubt(f"deeper random walks were stopped: {stats.error}", name="walks-stopped")
 
 
 def find_property_doubts(result: SearchOutcome) -> Iterator[Doubt]:
