@@ -354,6 +354,12 @@ def test_a_handler_that_always_raises_is_a_doubt_unless_it_refuses_beside_one_th
     assert passes(race(work, refuse), db)
 
 
+def test_an_accepted_doubt_hides_no_other(db):
+    body = partial(concurrently, partial(sql, db, "SELECT value FROM items"), int, str)
+    assert 'accept=["no-request:int"]' in is_refused(body, db)
+    assert 'accept=["no-request:str"]' in is_refused(body, db, accept="no-request:int")
+
+
 def test_a_difference_that_does_not_repeat_fails(db):
     once = ["wrong"]
 

@@ -9,10 +9,10 @@ Acceptance(outcomes=('more calls of mailer.send',), doubts=('always-raised:close
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Container, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from dscheck.common.account import parse_accepted
+from dscheck.common.account import Doubt, parse_accepted
 from dscheck.common.errors import DscheckError
 
 _DOUBT_NAME: Final = re.compile(r"[a-z]+[-:]\S+")
@@ -32,3 +32,11 @@ def parse_acceptance(accept: str | Iterable[str]) -> Acceptance:
         raise TypeError(f"{problem}: copy the entry from the report of the failed test") from None
     doubts = tuple(filter(_DOUBT_NAME.fullmatch, entries))
     return Acceptance(tuple(entry for entry in entries if entry not in doubts), doubts)
+
+
+def take_until_open(doubts: Iterable[Doubt], accepted: Container[str]) -> Iterator[Doubt]:
+    """Yield the doubts up to the first that is not accepted. The later ones may only follow from it."""
+    for doubt in doubts:
+        yield doubt
+        if doubt.name not in accepted:
+            return

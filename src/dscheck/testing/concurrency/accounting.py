@@ -15,6 +15,7 @@ from typing import Any, Final
 from dscheck.common.account import Account, Doubt, Omission, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.acceptance import take_until_open
 from dscheck.testing.concurrency.checking.own_errors import is_injected
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.members import (
@@ -105,11 +106,6 @@ class FinishedTest:
             optional={
                 name for name, member in self.members.items() if member.is_implicit or only_raises(member)
             },
-            are_tasks=self.phases_use_tasks[-1],
-            has_background_work=self.subject.background_work.total() > 0,
-            checks_itself=self.composition.has_thread_lock
-            or self.composition.has_asyncio_parts
-            or any(map(has_assertions, self.members.values())),
             has_races=self.checker.findings.has_races,
         )
         return account + Account(
@@ -153,6 +149,14 @@ class FinishedTest:
         return tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
 
     def _list_doubts(self) -> Iterator[Doubt]:
+        vacuity = self.checker.statistics.list_vacuity(
+            are_tasks=self.phases_use_tasks[-1],
+            has_background_work=self.subject.background_work.total() > 0,
+            checks_itself=self.composition.has_thread_lock
+            or self.composition.has_asyncio_parts
+            or any(map(has_assertions, self.members.values())),
+        )
+        yield from take_until_open(vacuity, self.accepted_doubts)
         is_short = self.checker.statistics.is_short
         was_cut = any(coverage.was_cut for coverage in self.coverage)
         has_pairs = any(coverage.pairs for coverage in self.coverage)

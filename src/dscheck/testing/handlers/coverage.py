@@ -13,6 +13,7 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doub
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.simplifications import list_relevant
+from dscheck.testing.concurrency.acceptance import take_until_open
 from dscheck.testing.concurrency.objects.object_graph import is_trusted
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store
@@ -24,6 +25,7 @@ from dscheck.testing.summaries import require_nonvacuous
 
 _CONNECT = "make the code connect to db.url (or db.path for SQLite), and not to the server itself"
 _SCHEDULE_IT = "if that is a database, pass it to @interleavings and use db.url; otherwise use a test double"
+_USE_SERVER = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
 _WAIT_LONGER = "if a program works long after its response, raise max_sleep="
 
 
@@ -162,13 +164,14 @@ class Coverage:
             self.assumptions.add("no race needs the requests that a library made only on its first use")
         if self._scenario.fixtures.generators:
             self.assumptions.add("no race needs other values from the random generators in fixtures")
+        vacuity = take_until_open(self._list_vacuity(), self._scenario.options.accept.doubts)
         account = (
             self._build_choices()
             + compared
             + Account(
                 exercised=(Exercise("schedule", self.schedules),),
                 left_out=tuple(self._list_omissions()),
-                untested=(*self._list_vacuity(), *self._doubts, *self._list_gaps()),
+                untested=(*vacuity, *self._list_failing_handlers(), *self._doubts, *self._list_gaps()),
             )
         )
         require_nonvacuous(self._scenario.name, account)
@@ -224,7 +227,7 @@ class Coverage:
         return Doubt(reason, _SCHEDULE_IT, name="unscheduled-requests")
 
     def _list_vacuity(self) -> Iterator[Doubt]:
-        """Yield the reasons why no schedule could have failed."""
+        """Yield the reasons why no schedule could have failed, the most basic first."""
         scenario = self._scenario
         if not self._requests:
             yield Doubt.of_vacuity(
@@ -236,25 +239,27 @@ class Coverage:
         remedy = self._skipped_request or _CONNECT
         if self._programs:
             remedy += f"; {_WAIT_LONGER}"
-        if unused := [store.name for store in scenario.stores if store not in self._used]:
-            if unused[0] == "sqlite" and self._programs:
-                remedy = "SQLite cannot be scheduled in another process, so use PostgreSQL, MySQL or Redis"
-            yield Doubt.of_vacuity(
-                f'no request of a handler reached database("{unused[0]}")',
-                remedy,
-                name=name_doubt("unused-database", unused[0]),
-            )
-        elif scenario.stores and (idle := [label for label, count in self._requests.items() if not count]):
-            yield Doubt.of_vacuity(
-                f"no request of {idle[0]} reached a database", remedy, name=name_doubt("no-request", idle[0])
-            )
-        elif not self._has_overlap and not (self._faults and len(self._requests) == 1):
+        for store in scenario.stores:
+            if store not in self._used:
+                is_unreachable = store.name == "sqlite" and self._programs
+                yield Doubt.of_vacuity(
+                    f'no request of a handler reached database("{store.name}")',
+                    _USE_SERVER if is_unreachable else remedy,
+                    name=name_doubt("unused-database", store.name),
+                )
+        for label, count in self._requests.items():
+            if scenario.stores and not count:
+                reason = f"no request of {label} reached a database"
+                yield Doubt.of_vacuity(reason, remedy, name=name_doubt("no-request", label))
+        if not self._has_overlap and not (self._faults and len(self._requests) == 1):
             yield Doubt.of_vacuity(
                 "the handlers never overlapped", self._advise_on_overlap(), name="no-overlap"
             )
-        elif scenario.options.has_faults and not self._faults:
+        if scenario.options.has_faults and not self._faults:
             remedy = "only async handlers can be cancelled" if scenario.options.cancel else "raise schedules="
             yield Doubt.of_vacuity("no schedule had a fault", remedy, name="no-fault")
+
+    def _list_failing_handlers(self) -> Iterator[Doubt]:
         for label, error in self._errors.items():
             # Beside a handler that succeeds, one may be meant to be refused.
             if label not in self._returned and not (self._returned and _is_deliberate(error)):

@@ -129,52 +129,15 @@ class CallStatistics:
         errors = self._last_errors.items()
         return {name: error for name, error in errors if self._raised[name] == self._calls[name]}
 
-    def build_account(
-        self,
-        members: Iterable[str],
-        *,
-        optional: Container[str],
-        are_tasks: bool,
-        has_background_work: bool,
-        checks_itself: bool,
-        has_races: bool,
-    ) -> Account:
+    def build_account(self, members: Iterable[str], *, optional: Container[str], has_races: bool) -> Account:
         """Return the account of the test.
 
         Args:
             members: The names that clients were to use.
             optional: Those that need not succeed: the user has not asked for them, or they only raise.
-            are_tasks: Whether clients were only ever asyncio tasks.
-            has_background_work: Whether the object's own threads or tasks ran beside the calls.
-            checks_itself: Whether the object has assertions, locks or asyncio parts. A race can then show as
-                an exception or a deadlock, even if no call returns a value.
             has_races: Whether some run failed, so that sequential runs may not explain a blocked call.
         """
         calls, raised = self._calls.total(), self._raised.total()
-        doubt = self._find_failing_calls()
-        if not doubt and not self._overlaps and not has_background_work:
-            remedy = (
-                "clients are tasks, because the test or a method is `async def`, and no `await` had to wait: "
-                "let test doubles `await asyncio.sleep(0)`"
-                if are_tasks
-                else "threads switch only in Python code; trace= adds modules of the standard library"
-            )
-            doubt = Doubt.of_vacuity("no two calls overlapped", remedy, name="no-overlap")
-        if not doubt and not (self._has_values or self._results_vary or checks_itself):
-            doubt = Doubt.of_vacuity(
-                "every call returned None",
-                "add a method that returns the state, or name it in methods=",
-                name="no-results",
-            )
-        needed = Evidence.IDENTITY if checks_itself else Evidence.VALUE
-        sometimes_raises = any(0 < count < self._calls[name] for name, count in self._raised.items())
-        if not doubt and self._has_values and self.evidence < needed and not sometimes_raises:
-            doubt = Doubt.of_vacuity(
-                "no result could be compared, since each differs between equal runs or cannot be read",
-                "create all state inside the test (a fixture is shared by all runs), seed its generators, "
-                "or add a method that returns the state",
-                name="no-comparable-results",
-            )
         parts = {"raised": raised, "overlapping pairs": self._overlaps}
         reference = "" if has_races else " as in a sequential run"
         if blocked := self._blocked.total() - self._still_waiting:
@@ -188,8 +151,44 @@ class CallStatistics:
                 Exercise("schedule", self.schedules),
                 Exercise("call", calls, parts),
             ),
-            untested=(doubt,) if doubt else (),
         )
+
+    def list_vacuity(
+        self, *, are_tasks: bool, has_background_work: bool, checks_itself: bool
+    ) -> Iterator[Doubt]:
+        """Yield the reasons why no run could have shown a race, the most basic first.
+
+        Args:
+            are_tasks: Whether clients were only ever asyncio tasks.
+            has_background_work: Whether the object's own threads or tasks ran beside the calls.
+            checks_itself: Whether the object has assertions, locks or asyncio parts. A race can then show as
+                an exception or a deadlock, even if no call returns a value.
+        """
+        if doubt := self._find_failing_calls():
+            yield doubt
+        if not self._overlaps and not has_background_work:
+            remedy = (
+                "clients are tasks, because the test or a method is `async def`, and no `await` had to wait: "
+                "let test doubles `await asyncio.sleep(0)`"
+                if are_tasks
+                else "threads switch only in Python code; trace= adds modules of the standard library"
+            )
+            yield Doubt.of_vacuity("no two calls overlapped", remedy, name="no-overlap")
+        if not (self._has_values or self._results_vary or checks_itself):
+            yield Doubt.of_vacuity(
+                "every call returned None",
+                "add a method that returns the state, or name it in methods=",
+                name="no-results",
+            )
+        needed = Evidence.IDENTITY if checks_itself else Evidence.VALUE
+        sometimes_raises = any(0 < count < self._calls[name] for name, count in self._raised.items())
+        if self._has_values and self.evidence < needed and not sometimes_raises:
+            yield Doubt.of_vacuity(
+                "no result could be compared, since each differs between equal runs or cannot be read",
+                "create all state inside the test (a fixture is shared by all runs), seed its generators, "
+                "or add a method that returns the state",
+                name="no-comparable-results",
+            )
 
     def _find_failing_calls(self) -> Doubt | None:
         calls, raised = self._calls.total(), self._raised.total()
@@ -220,7 +219,7 @@ class CallStatistics:
                 f"every call of {name} raised {error!r}, and the results of the other calls never changed"
             )
             return Doubt.of_vacuity(
-                reason, f"{remedy}, or leave it out with exclude=", name=name_doubt("always-raised", name)
+                reason, f"{remedy}, or leave it out with exclude=", name="unchanged-results"
             )
         return None
 

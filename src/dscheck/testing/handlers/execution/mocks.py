@@ -147,7 +147,7 @@ def _uses_result(caller: FrameType) -> bool:
 
 
 def _has_given_result(mock: Any) -> bool:
-    """Return whether the test has set a mock's result, or a method's of it, as for `get().json()`."""
+    """Return whether the test has set a mock's result, or a part of it, as for `get().json()`."""
     if mock.side_effect is not None or mock._mock_wraps is not None:
         return True
     defaults = (sys.modules[name].DEFAULT for name in _MODULES if name in sys.modules)
@@ -157,7 +157,8 @@ def _has_given_result(mock: Any) -> bool:
     if inspect.getattr_static(result, "_mock_new_parent", None) is not mock:  # the default one is its child
         return True
     methods = (child for child in result._mock_children.values() if "_mock_wraps" in vars(child))
-    return any(map(_has_given_result, methods))
+    has_data = any(not name.startswith("_") and name not in _LISTS for name in vars(result))
+    return has_data or any(map(_has_given_result, methods))
 
 
 def _save_calls(mock: Any) -> Callable[[], None]:
