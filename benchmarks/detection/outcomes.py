@@ -51,7 +51,7 @@ class Trial:
 
     def describe(self) -> str:
         lines = self.reply.output.strip().splitlines()
-        first_line = next((line for line in lines if not line.startswith("warning: ")), "")
+        first_line = next((line for line in lines if not line.startswith("unused: ")), "")
         return f"{self.outcome.value}: dscheck {shlex.join(self.reply.arguments)}\n    {first_line}"
 
 

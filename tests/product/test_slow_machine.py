@@ -29,7 +29,7 @@ COMMANDS = [
     "verify transactions.jsonl",
     "verify mixed.jsonl --consistency serializable",
 ]
-COMPARED_FIELDS = {"verdict", "status", "account", "warnings", "stop", "transitions", "cti"}
+COMPARED_FIELDS = {"verdict", "status", "account", "notices", "stop", "transitions", "cti"}
 
 
 @pytest.fixture(autouse=True)

@@ -32,7 +32,7 @@ class Case:
 
 @dataclass(frozen=True)
 class ModelTrial(Trial):
-    """A slip is found if the run does not pass, or has a warning. A correct model must have neither."""
+    """A slip is found if the run does not pass. A correct model must pass."""
 
     is_visible: bool = True
     """Whether the slip can be seen without knowing the author's intent."""
@@ -40,7 +40,7 @@ class ModelTrial(Trial):
     @property
     def reaction(self) -> str:
         if self.reply.code == 0:
-            return "warned" if "\n  warning " in self.reply.output else "silent"
+            return "silent"
         return "stopped" if self.reply.code in (1, 3, 4) else "crash"
 
     @property

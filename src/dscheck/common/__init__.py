@@ -3,7 +3,7 @@
     verdict.py           the verdicts, and their exit codes
     account.py           the evidence behind "holds"
     simplifications.py   declares where a stand-in is not exact
-    notices.py           the warnings, doubts and undecided parts that every output has
+    notices.py           the doubts and undecided parts that every output has
     outcome.py           the base class of results
     report/              the report tree, and its back ends for text, HTML and JUnit XML
     html/                the template of pages, and SVG
@@ -51,7 +51,7 @@ Terms:
     account        what a check guessed, left out, exercised and assumed; only it can give a whole result the
                    verdict "holds"
     doubt          an entry of the account because of which finding no violation proves nothing
-    notice         a warning, a doubt or an undecided part of a result
+    notice         a doubt or an undecided part of a result
     advisory       of a property: added to a catalogue model by a later release, and not required of a user's
                    subclass. If the subclass violates it, the verdict is given "apart from" that property.
     report tree    the content of a report, independent of its output format

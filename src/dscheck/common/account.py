@@ -161,7 +161,7 @@ class Doubt:
 
     reason: str
     remedy: str = ""
-    name: str = field(default="", kw_only=True)
+    name: str = field(kw_only=True)
     """What `--accept` takes: the kind of doubt, and its subject if there can be several; see `name_doubt`.
     Users keep it in their files, so it has no count, line number or seed."""
     is_vacuity: bool = field(default=False, compare=False, repr=False)
@@ -171,7 +171,7 @@ class Doubt:
     """The consistency level that was not tested, if the doubt is about no other. It is not stored."""
 
     @classmethod
-    def of_vacuity(cls, reason: str, remedy: str = "", *, name: str = "") -> Doubt:
+    def of_vacuity(cls, reason: str, remedy: str = "", *, name: str) -> Doubt:
         return cls(f"nothing was tested: {reason}", remedy, name=name, is_vacuity=True)
 
     def __str__(self) -> str:
@@ -190,8 +190,6 @@ class Account:
     """Fairness, bounds, reused results: what "holds" is conditional on."""
     untested: tuple[Doubt, ...] = ()
     """The doubts that are not omissions: why the check could not have failed, or may be incomplete."""
-    warnings: tuple[str, ...] = ()
-    """Signs that "holds" is weaker than it looks."""
     accepted: tuple[str, ...] = ()
     """The names of the doubts that the user accepts."""
     declared: tuple[str, ...] = ()
@@ -210,7 +208,6 @@ class Account:
             exercised=self.exercised + other.exercised,
             assumptions=tuple(dict.fromkeys(self.assumptions + other.assumptions)),
             untested=tuple(dict.fromkeys(self.untested + other.untested)),
-            warnings=tuple(dict.fromkeys(self.warnings + other.warnings)),
             accepted=tuple(dict.fromkeys(self.accepted + other.accepted)),
             declared=tuple(dict.fromkeys(self.declared + other.declared)),
             allow_vacuous=(self.allow_vacuous or other.allow_vacuous) and not strict,
@@ -234,8 +231,6 @@ class Account:
             if not (omission.ignored or omission.may_hide_violation):
                 reason = f"a strict check leaves nothing out: {omission}"
                 yield Doubt(reason, omission.remedy, name=omission.name)
-        for warning in self.warnings:
-            yield Doubt(f"a strict check allows no warning: {warning}")
 
     def accepts(self, name: str) -> bool:
         """Return whether the user accepts the doubt of this name."""
@@ -295,15 +290,11 @@ class Account:
         return f"{text} (override with {', '.join(options)})" if options else text
 
     def list_notices(self) -> list[Notice]:
-        """Return the doubts, and then the warnings that are not among them."""
-        doubts = [
+        """Return the doubts, accepted or not."""
+        return [
             Notice("accepted" if self.accepts(one.name) else "doubt", one.reason, one.remedy, name=one.name)
             for one in self.doubts
         ]
-        if self.strict:  # each warning is a doubt
-            return doubts
-        reasons = {doubt.text for doubt in doubts}
-        return doubts + [Notice("warning", text) for text in self.warnings if text not in reasons]
 
     def advise(self, verdict: Verdict | None) -> str:
         """Return `advice`, unless there is no doubt to accept, or no option would change the `verdict`."""
@@ -319,8 +310,9 @@ class Account:
         `without` has the doubts that the report has already given. Of a doubt that the report's `headline`
         states, only the remedy is new.
         """
-        doubts = [one for one in self.list_notices() if one.is_doubt]
-        new = [one for one in doubts if Doubt(one.text, one.remedy, name=one.name) not in without]
+        new = [
+            one for one in self.list_notices() if Doubt(one.text, one.remedy, name=one.name) not in without
+        ]
         facts = describe_notices(new, headline=headline)
         yield from ((fact.label, fact.text) for fact in facts)
         if advice := self.advise(verdict):
@@ -331,7 +323,7 @@ class Account:
         return [Fact(title, text, "note") for title, text in self.rows() if title != without]
 
     def facts(self, verdict: Verdict | None = None, *, without: str = "", headline: str = "") -> list[Fact]:
-        """Return the rows, except that with the title `without`, and then the doubts and the warnings."""
+        """Return the rows, except that with the title `without`, and then the doubts."""
         notices = describe_notices(self.list_notices(), headline=headline, advice=self.advise(verdict))
         return self.describe(without=without) + notices
 
@@ -358,13 +350,13 @@ class Account:
     def from_json(cls, data: Any) -> Account:
         """Rebuild an account from all or some fields of `to_json`.  Raises ValueError for other data."""
         try:
+            data = _migrate(data)
             account = cls(
                 guesses=tuple(Guess(**one) for one in data.get("guesses", ())),
                 left_out=tuple(Omission(**one) for one in data.get("left_out", ())),
                 exercised=tuple(Exercise(**one) for one in data.get("exercised", ())),
                 assumptions=tuple(data.get("assumptions", ())),
                 untested=tuple(Doubt(**one) for one in data.get("untested", ())),
-                warnings=tuple(data.get("warnings", ())),
                 accepted=tuple(data.get("accepted", ())),
                 declared=tuple(data.get("declared", ())),
                 allow_vacuous=data.get("allow_vacuous") is True,
@@ -374,3 +366,12 @@ class Account:
         except (AttributeError, TypeError, ValueError) as error:
             raise ValueError(f"the account is malformed: {error}") from error
         return account
+
+
+def _migrate(data: Any) -> Any:
+    """Up to 0.9.0, a stored account has no names, and may have warnings. Any of those may hide a fault."""
+    warnings = [{"reason": text, "name": "stored-warning"} for text in data.get("warnings", ())]
+    return data | {
+        "left_out": [{"name": "stored-omission"} | one for one in data.get("left_out", ())],
+        "untested": [{"name": "stored-doubt"} | one for one in data.get("untested", ())] + warnings,
+    }

@@ -1,14 +1,14 @@
-"""Notices: the warnings, doubts and undecided parts of a result, which no output may leave out.
+"""Notices: the doubts and undecided parts of a result, which no output may leave out.
 
-`Outcome.list_notices` is their only source. JSON, JUnit XML, SARIF and `check()` give each of them in full:
+`Outcome.list_notices` is their only source. JSON, JUnit XML and SARIF give each of them in full:
 
->>> warning = Notice("warning", "never enabled: reset")
->>> for notice in (Notice.of_undecided("progress", "it needs all states"), warning):
+>>> doubt = Notice("doubt", "never enabled: reset", name="never-enabled:reset")
+>>> for notice in (Notice.of_undecided("progress", "it needs all states"), doubt):
 ...     print(f"{notice.kind}: {notice}")
 undecided: progress is undecided: it needs all states
-warning: never enabled: reset
+doubt: never enabled: reset
 
-The text and the page have the same warnings and doubts, as the rows of `describe_notices`. They show what is
+The text and the page have the same doubts, as the rows of `describe_notices`. They show what is
 undecided in their first line, and in their own tables of properties, levels or runs.
 """
 
@@ -20,9 +20,9 @@ from typing import Any, Final, Literal, get_args
 
 from dscheck.common.report.tree import Fact
 
-Kind = Literal["undecided", "doubt", "accepted", "warning"]
-NOTICE_SHAPE: Final = {"kind": set(get_args(Kind)), "text": str, "remedy": str, "part": str}
-"""The shape of a stored notice; see stored.py."""
+Kind = Literal["undecided", "doubt", "accepted"]
+NOTICE_SHAPE: Final = {"kind": {*get_args(Kind), "warning"}, "text": str, "remedy": str, "part": str}
+"""The shape of a stored notice; see stored.py. Only results up to 0.9.0 have warnings, and none is reused."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class Notice:
 
 
 def describe_notices(notices: Sequence[Notice], *, headline: str = "", advice: str = "") -> list[Fact]:
-    """Return the rows of a report for the doubts and the warnings.
+    """Return the rows of a report for the doubts.
 
     Args:
         headline: the report's first line. Of a notice that it ends with, only the remedy is new.
@@ -78,5 +78,4 @@ def describe_notices(notices: Sequence[Notice], *, headline: str = "", advice: s
             facts.append(notice.to_fact())
     if advice:
         facts.append(Fact("" if facts else "remedy", advice, "warning"))
-    warnings = (notice for notice in notices if notice.kind == "warning")
-    return facts + [notice.to_fact() for notice in warnings if notice.text not in headline]
+    return facts

@@ -6,8 +6,6 @@ notices, its truth value, its text, its exit code and its display in a notebook 
 
 from __future__ import annotations
 
-import sys
-import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Self
@@ -17,7 +15,7 @@ from dscheck.common.notices import Notice, describe_notices
 from dscheck.common.redaction import mask
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Fact, Report
-from dscheck.common.text import Line, escape_lines, join_lines
+from dscheck.common.text import Line, join_lines
 from dscheck.common.verdict import Verdict
 
 
@@ -27,10 +25,6 @@ class CheckFailed(AssertionError):  # noqa: N818 - it names a finding
     def __init__(self, outcome: Outcome, text: str = "") -> None:
         super().__init__(mask(text) or str(outcome))
         self.outcome = outcome
-
-
-class CheckWarning(UserWarning):
-    """Issued by `check()` when a result passes, but has notices."""
 
 
 class Outcome(ABC):
@@ -55,18 +49,18 @@ class Outcome(ABC):
         """Return the content of the report, for the back ends in `dscheck.common.report`."""
 
     def list_notices(self) -> list[Notice]:
-        """Return what is undecided, the doubts and the warnings. Every output format has them."""
+        """Return what is undecided, and the doubts. Every output format has them."""
         whole = [Notice("undecided", self.sentence())] if self.verdict is Verdict.UNDECIDED else []
-        return [*whole, *self._list_undecided_parts(), *self._list_doubts_and_warnings()]
+        return [*whole, *self._list_undecided_parts(), *self._list_doubt_notices()]
 
     def _list_undecided_parts(self) -> Iterable[Notice]:
         return ()
 
-    def _list_doubts_and_warnings(self) -> Iterable[Notice]:
+    def _list_doubt_notices(self) -> Iterable[Notice]:
         return self.account.list_notices()
 
     def _describe_notices(self) -> list[Fact]:
-        """Return the rows of the report for the doubts and the warnings."""
+        """Return the rows of the report for the doubts."""
         advice = self.account.advise(self.verdict)
         return describe_notices(self.list_notices(), headline=self.sentence(), advice=advice)
 
@@ -84,16 +78,13 @@ class Outcome(ABC):
         return self.verdict.exit_code
 
     def check(self) -> Self:
-        """Return the result if it holds. If it has notices, a Python warning lists them.
+        """Return the result if it holds.
 
         Raises:
             CheckFailed: for any other verdict, including "undecided"; its message is the full report.
         """
         if not self:
             raise CheckFailed(self)
-        if notices := self.list_notices():
-            rows = (f"  {notice.kind}: {notice}" for notice in notices)
-            _warn_caller(escape_lines("\n".join([self.sentence(), *rows])))
         return self
 
     def __bool__(self) -> bool:
@@ -111,15 +102,6 @@ class Outcome(ABC):
 
     def _repr_html_(self) -> str:
         return render_frame(self.to_html(), f"{min(900, self._height())}px")
-
-
-def _warn_caller(text: str) -> None:
-    """Warn the caller of `check`. Only `strict` may fail a pass, so the filter "error" only shows it."""
-    try:
-        warnings.warn(text, CheckWarning, stacklevel=3)
-    except CheckWarning as warning:
-        caller = sys._getframe(2)
-        warnings.showwarning(warning, CheckWarning, caller.f_code.co_filename, caller.f_lineno)
 
 
 def render_frame(page: str, height: str) -> str:

@@ -1,7 +1,7 @@
 """The source of running code. All that examines or recompiles a user's file finds it here.
 
 A file may have been edited since it was imported. `read_source` gives its text regardless, which will do for
-warnings and explanations. `find_source` and `find_definition` give only text that compiles to that very code.
+lints and explanations. `find_source` and `find_definition` give only text that compiles to that very code.
 """
 
 from __future__ import annotations

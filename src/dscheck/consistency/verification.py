@@ -335,7 +335,7 @@ class Verification(Outcome):
         doubts = {self.account.obstacle, *(doubt.reason for doubt in self.account.doubts)}
         return [result for result in self._undecided if result.undecided_reason not in doubts]
 
-    def _list_doubts_and_warnings(self) -> list[Notice]:
+    def _list_doubt_notices(self) -> list[Notice]:
         if self.verdict is not Verdict.VIOLATED:
             return self.account.list_notices()
         # What was not tested cannot affect a violation. A reading that the user has ruled out does.

@@ -112,7 +112,7 @@ class Validation(Outcome):
             if run.verdict is Verdict.UNDECIDED:
                 yield Notice("undecided", run.describe_run(), part=str(run.run))
 
-    def _list_doubts_and_warnings(self) -> list[Notice]:
+    def _list_doubt_notices(self) -> list[Notice]:
         if self.verdict is Verdict.VIOLATED and not self.runs:  # what was left out does not affect it
             return []
         return self.account.list_notices()

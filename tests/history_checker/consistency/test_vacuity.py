@@ -233,7 +233,8 @@ def test_the_command_reports_vacuity_unless_it_is_allowed(options, tmp_path, mon
 def test_doubts_survive_saving_and_merging(tmp_path):
     history = read(save_history(tmp_path, PAIRS["register"][:2]))
     write(
-        replace(history, account=Account(untested=(Doubt("the fault never struck"),))), tmp_path / "a.jsonl"
+        replace(history, account=Account(untested=(Doubt("the fault never struck", name="no-fault"),))),
+        tmp_path / "a.jsonl",
     )
     for source in (tmp_path / "a.jsonl", [tmp_path / "run.jsonl", tmp_path / "a.jsonl"]):
         assert verify(read(source)).sentence().endswith("is undecided: the fault never struck")

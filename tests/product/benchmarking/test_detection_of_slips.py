@@ -40,7 +40,7 @@ def test_only_the_twin_with_the_slip_is_reported(
     ("code", "output", "correct", "slipped"),
     [
         (0, "M holds\n", Outcome.HOLDS, Outcome.MISSED),
-        (0, "M holds\n  warning   never enabled\n", Outcome.FALSE_ALARM, Outcome.FOUND),
+        (3, "M is undecided: never enabled\n", Outcome.FALSE_ALARM, Outcome.FOUND),
         (4, "refused\n", Outcome.FALSE_ALARM, Outcome.FOUND),
         (70, "KeyError()", Outcome.CRASH, Outcome.CRASH),
     ],

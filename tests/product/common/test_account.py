@@ -13,7 +13,7 @@ from dscheck.common.account import Account, Doubt, Exercise, Guess, Omission
 from support.source_tree import list_modules, parse_file
 
 CHECKED = Account(exercised=(Exercise("operation", 3, {"ok": 2, "failed": 1}),))
-HARMLESS = Account(left_out=(Omission("column node", 1, "not used"),))
+HARMLESS = Account(left_out=(Omission("column node", 1, "not used", name="unused-column:node"),))
 HIDING = Account(
     left_out=(Omission("2 rows", 2, "no key", "add one", may_hide_violation=True, name="no-key"),)
 )
@@ -109,23 +109,20 @@ def test_no_result_can_be_constructed_as_holds_against_its_account(run):
 
 
 STRICT = Account(strict=True)
-WARNED = Account(warnings=("never enabled: tick",))
 IGNORED = Account(left_out=(Omission("column node", 1, "ignored", ignored=True),))
 
 
 @pytest.mark.parametrize(
     ("account", "holds"),
     [
-        (CHECKED + WARNED, True),
         (CHECKED + STRICT, True),
         (CHECKED + STRICT + IGNORED, True),
         (CHECKED + STRICT + HARMLESS, False),
-        (CHECKED + STRICT + WARNED, False),
         (CHECKED + ACCEPTED + HIDING + STRICT, False),
         (STRICT + CHECKED + UNTESTED + ACCEPTED, False),
     ],
 )
-def test_strict_accepts_no_warning_and_only_ignored_omissions(account, holds):
+def test_strict_accepts_only_ignored_omissions(account, holds):
     assert account.verdict(complete=True) is (Verdict.HOLDS if holds else Verdict.UNDECIDED)
     assert Account.from_json(json.loads(json.dumps(account.to_json()))) == account
 
@@ -137,6 +134,28 @@ def test_strict_names_each_cause_and_the_way_out():
         'to accept such a run anyway, use accept=["node"]',
     ]
     assert (CHECKED + STRICT + unused + HIDING).advice.endswith('accept=["no-key", "node"]')
+
+
+def test_the_warnings_and_doubts_of_an_old_account_can_be_accepted_by_name():
+    stored = {"warnings": ["few writes succeeded"], "untested": [{"reason": "no read", "remedy": ""}]}
+    account = CHECKED + Account.from_json(stored)
+    assert [str(doubt) for doubt in account.open_doubts] == ["no read", "few writes succeeded"]
+    assert not (account + Account(accepted=("stored-doubt", "stored-warning"))).obstacle
+
+
+@pytest.mark.slow
+def test_each_omission_that_can_be_a_doubt_has_a_name():
+    unnamed = [
+        f"{name}:{node.lineno}"
+        for name, path in list_modules().items()
+        if "mission(" in path.read_text("utf-8")
+        for node in ast.walk(parse_file(path))
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("Omission", "count_omission")
+        if not any(
+            word.arg in ("name", None) or ast.unparse(word) == "ignored=True" for word in node.keywords
+        )
+    ]
+    assert unnamed == []
 
 
 def test_an_accepted_name_without_a_doubt_is_listed():

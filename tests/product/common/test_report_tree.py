@@ -109,7 +109,7 @@ def test_a_report_fits_80_columns_and_its_json_has_the_header(
     data = json.loads(Path("out.json").read_bytes())
     assert list(data)[:2] == ["schema", "dscheck"]
     if not command.startswith("stats"):
-        assert list(data)[2:5] == ["verdict", "exit_code", "warnings"]
+        assert list(data)[2:5] == ["verdict", "exit_code", "notices"]
         assert data["exit_code"] == result.exit_code
 
 

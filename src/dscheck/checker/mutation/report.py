@@ -158,7 +158,7 @@ class MutationReport(Outcome):
             text = f"the mutant at {place} ({mutant.mutation.description}) is undecided: {mutant.explanation}"
             yield Notice("undecided", text, part=place)
 
-    def _list_doubts_and_warnings(self) -> Iterator[Notice]:
+    def _list_doubt_notices(self) -> Iterator[Notice]:
         if not self.original:
             yield from (notice for notice in self.original.list_notices() if notice.kind != "undecided")
             return

@@ -68,7 +68,7 @@ class Result(SearchOutcome):
         if self.unfinished and self.unfinished not in reasons.values():
             yield Notice("undecided", self.unfinished)
 
-    def _list_doubts_and_warnings(self) -> Iterable[Notice]:
+    def _list_doubt_notices(self) -> Iterable[Notice]:
         return self.total_account.list_notices()
 
     def summary_rows(self, *, verbose: bool = False) -> Iterator[tuple[str, str]]:

@@ -18,7 +18,7 @@ _COUNTERS: Final = {"failure": "failures", "error": "errors", "skipped": "skippe
 def list_case_facts(outcome: Outcome, facts: Iterable[Fact]) -> list[Fact]:
     """Return the output of a test case that stands for a whole result: `facts`, and then all its notices.
 
-    JUnit has no element for a warning, and a case that passes does not quote the report.
+    JUnit has no element for an accepted doubt, and a case that passes does not quote the report.
     """
     return [*facts, *(notice.to_fact() for notice in outcome.list_notices())]
 

@@ -30,10 +30,6 @@ class Fact(NamedTuple):
     text: str
     role: str = "plain"
 
-    @classmethod
-    def warning(cls, text: str) -> Fact:
-        return cls("warning", text, "warning")
-
 
 class Facts(NamedTuple):
     """Facts whose texts are aligned."""

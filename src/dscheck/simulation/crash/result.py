@@ -113,7 +113,7 @@ class CrashTest(Outcome):
             if test.doubt:
                 yield Notice.of_undecided(test.fault, f"after {_name_fault(test, trial)}, {test.doubt}")
 
-    def _list_doubts_and_warnings(self) -> list[Notice]:
+    def _list_doubt_notices(self) -> list[Notice]:
         if self.verdict is Verdict.VIOLATED:  # what was not tested does not affect it
             doubts = (doubt for doubt in self.account.untested if doubt.name == CHANGED_FOLDER)
             return Account(untested=tuple(doubts)).list_notices()
