@@ -47,8 +47,9 @@ class AlternativeReading:
     interpret: Callable[[Interpretation], Sequence[Interpretation]]
     """Turns an interpretation into the variants to check for this reading. Operations keep their rows.
 
-    Usually there is one variant. A violation stands if any variant has it. So a reading that returns no
-    variant explains every violation. The function raises DscheckError if the reading does not fit the input.
+    Usually there is one variant. A violation stands if any variant has it. So a lenient reading that
+    returns no variant explains every violation, and a strict one keeps its doubts. The function raises
+    DscheckError if the reading does not fit the input.
     """
     doubts: tuple[Omission, ...] = ()
     """What the guess may hide. These doubts are cleared if the history passes under this reading."""

@@ -3,8 +3,8 @@
     add(1) -> 1, add(1) -> 1                              the amount, or the counter's new value
     enqueue(a) -> 1, enqueue(b) -> 2, enqueue(c) -> 2     anything, or the length, or the element's position
 
-The second meaning makes each of these a violation. A length or a position is checked as a counter: each put
-adds 1 and returns the new value, and for a length, each removal subtracts 1.
+The second meaning makes each of these a violation. Lengths and positions are only compared with what real
+time allows, since a search for their order takes exponential time once a few calls time out.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ from dscheck.consistency.readings import AlternativeReading
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
 from dscheck.specifications.catalogue import is_own
-from dscheck.specifications.counter import Counter
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 
@@ -83,7 +82,7 @@ def _iter_sum_readings(interpretation: Interpretation) -> Iterator[AlternativeRe
 
 
 def _iter_count_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
-    """Yield the reading that fits the most results of puts, if it fits more than half of them."""
+    """Yield the reading that fits the most results of puts, if it fits more than half, but not all."""
     history, recorded = interpretation.history, restore_echoes(interpretation.recorded).result
     put, take = PUTS_AND_TAKES[interpretation.decisions.datatype]
     puts = history.calls(put) & (history.outcome != FAIL)
@@ -103,51 +102,37 @@ def _iter_count_readings(interpretation: Interpretation) -> Iterator[Alternative
         _Count("length", takes, size + 1),
     ]
     fitting = [_count_fitting(history, puts, numbered, numbers, count) for count in counts]
-    if 2 * max(fitting) <= len(numbers):
+    if not len(numbers) / 2 < max(fitting) < len(numbers):
         return
     count = counts[fitting.index(max(fitting))]
-    reason = f"most look like a {count.noun}, but the history does not pass if they are"
+    reason = f"most look like a {count.noun}, but {len(numbers) - max(fitting):,} cannot be one"
     remedy = "record null if they only acknowledge the call"
     name = name_doubt("unchecked-results", put)
     doubt = Omission(f"results of {put}", len(numbers), reason, remedy, may_hide_violation=True, name=name)
-    interpret = partial(_as_counter, puts, np.where(numbered, recorded, NIL), count)
-    yield AlternativeReading(reason, remedy, interpret, (doubt,))
+    yield AlternativeReading(reason, remedy, lambda _: [], (doubt,))
 
 
 def _count_fitting(history: History, puts: Rows, numbered: Rows, numbers: Codes, count: _Count) -> int:
-    """Count the `numbered` puts whose result is within the bounds that real time gives it."""
+    """Count the `numbered` puts whose result is within its bounds, and is no impossible repetition."""
     is_ok, keys = history.outcome == OK, number_groups(history.key)
-    span = int(max(history.invoked.max(), history.returned[is_ok].max())) + 1
+    # Each key has its own range of integers, so one sorted array of events serves all keys.
+    offsets = keys * (int(max(history.invoked.max(), history.returned[is_ok].max())) + 1)
 
     def count_before(rows: Rows, events: Codes, limits: Codes) -> Codes:
-        # Each key has its own range of integers, so one sorted array serves all keys.
-        starts, ordered = keys[numbered] * span, np.sort(keys[rows] * span + events[rows])
+        """For each numbered put, count the events of `rows` on its key that precede its limit."""
+        ordered, starts = np.sort(offsets[rows] + events[rows]), offsets[numbered]
         return np.searchsorted(ordered, starts + limits[numbered]) - np.searchsorted(ordered, starts)
 
-    begun = partial(count_before, events=history.invoked, limits=history.returned)
-    ended = partial(count_before, events=history.returned, limits=history.invoked)
-    least = np.maximum(count.first + ended(puts & is_ok) - begun(count.removals), 0)
-    greatest = count.first - 1 + begun(puts) - ended(count.removals & is_ok)
-    fits = (least <= numbers) & (numbers <= greatest)
-    if count.removals.any():
-        return int(fits.sum())
-    return len(np.unique(number_groups(keys[numbered], numbers)[fits]))  # each position is taken once
-
-
-def _as_counter(puts: Rows, results: Codes, count: _Count, other: Interpretation) -> list[Interpretation]:
-    history = other.history
-    counter = replace(
-        history,
-        functions=("add",),
-        function=np.zeros_like(history.function),
-        outcome=np.where(puts | count.removals, history.outcome, np.uint8(FAIL)),
-        argument=np.where(puts, history.values.code(1), history.values.code(-1)),
-        result=np.where(history.outcome == OK, results, NIL),
-        hints={"initial": count.first - 1},
-        echoed=None,
-        final=None,
-    )
-    variant = replace(other, history=counter, recorded=counter)
-    return [
-        variant.decide(datatype="counter", specification=Counter(count.first - 1), levels=("linearizable",))
-    ]
+    # The calls before a put include all that had ended at its start, and none that began after its end.
+    at_most = partial(count_before, events=history.invoked, limits=history.returned)
+    at_least = partial(count_before, events=history.returned, limits=history.invoked)
+    most_removed, least_removed = at_most(count.removals), at_least(count.removals & is_ok)
+    fits = count.first + at_least(puts & is_ok) - most_removed <= numbers
+    fits &= numbers <= count.first - 1 + at_most(puts) - least_removed
+    # Two puts return the same number only if a removal lies between them.
+    groups = number_groups(keys[numbered], numbers)
+    order = np.argsort(groups, kind="stable")
+    earlier, later = order[:-1], order[1:]
+    may_be_separated = np.maximum(most_removed[earlier], most_removed[later]) > least_removed[earlier]
+    fits[later[(groups[earlier] == groups[later]) & ~may_be_separated]] = False
+    return int(fits.sum())
