@@ -208,7 +208,9 @@ def test_a_correct_counter_holds_under_every_result_convention(answer: str) -> N
                 rows[row] = builder.invoke(row, *calls[row][:2])
         result = verify(builder.build(), model="counter", allow_vacuous=True)
         assert result
-        assert answer == "revision" or all(doubt.is_vacuity for doubt in result.account.doubts)
+        # A count of 1 from every increment could also be the value of a counter that loses them.
+        names = {doubt.name for doubt in result.account.doubts if not doubt.is_vacuity}
+        assert answer == "revision" or names <= ({"echoed-amounts"} if answer == "rows" else set())
 
 
 def test_store_wide_revisions_are_not_counter_values() -> None:

@@ -58,9 +58,9 @@ STALE_READ = (*BACK_IN_TIME[:2], ("bob", "read", None, 1))
 def test_a_violation_is_stated_once_and_other_levels_are_verbose() -> None:
     result = verify(overlapping(["x= x1"], ["x= x2"]))
     assert str(result).count("strict-serializable") == 1
-    for detail in ("strong-prefix", "no read shows the order"):
-        assert detail not in str(result)
-        assert any(detail in line.text for line in result.lines(verbose=True))
+    assert "strong-prefix" not in str(result)
+    assert any("strong-prefix" in line.text for line in result.lines(verbose=True))
+    assert "the order of some writes" not in str(result)
 
 
 @pytest.mark.parametrize("calls", [STALE_READ, BACK_IN_TIME[:3]], ids=["violated", "holds"])

@@ -220,7 +220,7 @@ def test_the_command_reports_vacuity_unless_it_is_allowed(options, tmp_path, mon
     refused = dscheck("verify", file, *options, "--json", "out.json", "--html", "out.html")
     assert refused.exit_code == 3
     assert "3 operations: 1 ok, 1 failed, 1 unknown" in refused.output
-    assert "--allow-vacuous" in refused.output
+    assert "--accept nothing-tested" in refused.output
     assert "no read succeeded" in (tmp_path / "out.html").read_text()
     account = json.loads((tmp_path / "out.json").read_text())["account"]
     assert account["exercised"][0]["parts"] == {"ok": 1, "failed": 1, "unknown": 1}
@@ -331,6 +331,6 @@ def test_transactions_without_values_are_undecided(tmp_path):
 
 @pytest.mark.slow
 def test_operations_that_need_no_values_hold(tmp_path):
-    assert verify(save_history(tmp_path, [op("acquire"), op("release")]))
+    assert verify(save_history(tmp_path, [op("acquire"), op("release")]), model="mutex")
     assert verify(save_history(tmp_path, [op("delete"), op("get")], initial=1))
     assert verify(save_history(tmp_path, [op("write"), op("read")], initial=1))

@@ -62,6 +62,7 @@ def test_a_long_run_with_prefetch_and_crashes_is_decided(acks: str, values: str)
         fault_rate=0.3,
     )
     correct = simulate(replace(settings, timeouts=0.05, expiries=0.02, keeps_names=True), Random(1))
-    assert verify(build_history(correct)).verdict is Verdict.HOLDS
+    # Acks that name no element can hide a loss, if a message was acked twice.
+    assert verify(build_history(correct), accept=() if acks == "element" else "spare-acks")
     faulty = simulate(replace(settings, fault="loses a nacked message"), Random(1))
     assert verify(build_history(faulty)).level_result("at-least-once").verdict is Verdict.VIOLATED

@@ -81,4 +81,4 @@ def test_commands_without_a_verdict_do_not_advise_allow_vacuous(tmp_path: Path) 
     file.write_text("op,key,value\nput,a,1\nget,a,1\n")
     for result in (dscheck("stats", file), dscheck("convert", file, tmp_path / "out.jsonl")):
         assert "left out  the order of the rows" in result.output
-        assert "--allow-vacuous" not in result.output
+        assert "--accept" not in result.output
