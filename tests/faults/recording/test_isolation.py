@@ -197,7 +197,7 @@ def test_go_run_keeps_its_build_cache(project: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.delenv("GOCACHE", raising=False)
     (project / "go").write_text("#!/bin/sh\necho a > $GOCACHE/entry; echo b > ~/notes")
     (project / "go").chmod(0o755)
-    capture_output(["./go", "run", "."], 60)
+    capture_output([f"{project}/go", "run", "."], 60)
     assert (project.parent / "home/.cache/go-build/entry").exists()
     assert (project.parent / "home/notes").read_text() == "precious"
 

@@ -19,7 +19,7 @@ from dscheck.common.launching.confinement import is_within
 HOME: Final = "dscheck-home"
 HOST_HOME: Final = "dscheck-host-home"
 _XDG_FOLDERS: Final = (".cache", ".config", ".local", ".local/share", ".local/state")
-_MAX_ENTRIES: Final = 1_000
+_MAX_ENTRIES: Final = 200
 _MAX_BYTES: Final = 32 << 20
 _PACKAGE_FOLDERS: Final = (".git", ".venv", "venv", "node_modules", "__pycache__")
 

@@ -138,8 +138,8 @@ class Sandbox:
         owner = os.getpid()  # a forked process leaves the folder alone
         self._remove = weakref.finalize(self, lambda: os.getpid() == owner and folder.cleanup())
         self._folder = os.path.realpath(folder.name)
-        for name, mode in {"": 0o711, "layers": 0o700, "files": 0o711}.items():
-            os.makedirs(f"{self._folder}/{name}", exist_ok=True)
+        for name, mode in ("layers", 0o700), ("files", 0o711):
+            os.mkdir(f"{self._folder}/{name}")
             os.chmod(f"{self._folder}/{name}", mode)
 
     def close(self) -> None:
@@ -186,6 +186,8 @@ class Sandbox:
         streams = {name: one for name, one in {"stdin": stdin, "stdout": stdout}.items() if one is not None}
         if user is not None:
             options |= {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
+            if self._folder:
+                os.chmod(self._folder, 0o711)  # otherwise no other user can enter it
         self._is_confined = not (self._is_tool or is_confinement_off())
         caches = _share_go_cache(command, options["env"]) if self._is_confined and user is None else []
         with self._lock, ExitStack() as stack:
@@ -301,9 +303,11 @@ def _suits_overlay(project: str) -> bool:
 
 
 def capture_output(command: Sequence[str], seconds: float, user: struct_passwd | None = None) -> bytes:
-    """Run a command in a sandbox of its own, and return its standard output; nothing after `seconds`."""
+    """Run a command in an empty folder, and return its standard output; nothing after `seconds`."""
     with closing(Sandbox()) as sandbox, TemporaryFile() as output:
-        program = sandbox.start(command, {}, log=subprocess.DEVNULL, stdout=output.fileno(), user=user)
+        program = sandbox.start(
+            command, {}, log=subprocess.DEVNULL, stdout=output.fileno(), folder=sandbox.temporary, user=user
+        )
         try:
             status = program.wait(seconds)
         finally:
