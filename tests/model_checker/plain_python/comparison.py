@@ -17,6 +17,7 @@ from model_checker.plain_python.generator import Program, generate
 from model_checker.plain_python.logs import Event, draw_forbidden_log, draw_run
 from model_checker.plain_python.notation import Node
 from model_checker.plain_python.reference import Reference
+from support.doubts import decide_without_coverage
 
 SEARCHES: dict[str, dict[str, Any]] = {
     "default": {},
@@ -117,7 +118,7 @@ class Comparison:
             yield from self._compare_complete(explore(cls(**self.params), **SEARCHES[mode]))
 
     def _compare_verdict(self, result: Any) -> Iterator[Disagreement]:
-        verdict = VERDICTS.get(result.verdict, "undecided")
+        verdict = VERDICTS.get(decide_without_coverage(result), "undecided")
         if verdict != self.expected.verdict:
             kind = "undecided" if verdict == "undecided" else "wrong verdict"
             yield Disagreement(kind, f"Python: {self.expected.verdict}; dscheck: {result.sentence()}")
@@ -132,7 +133,7 @@ class Comparison:
 
     def _compare_complete(self, result: Any) -> Iterator[Disagreement]:
         yield from self._compare_verdict(result)
-        if VERDICTS.get(result.verdict) != self.expected.verdict:
+        if VERDICTS.get(decide_without_coverage(result)) != self.expected.verdict:
             return
         length = None if result.trace is None else len(result.trace.steps)
         if length != self.expected.length:

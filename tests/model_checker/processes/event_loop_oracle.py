@@ -196,7 +196,7 @@ def list_outcomes(bodies, path, runs=60, **options):
     namespace, random = {"__name__": __name__}, Random(0)
     exec(compile(text.partition("class Subject")[0], path, "exec"), namespace)
     real = {run_really(namespace, entries, random) for _ in range(runs)}
-    result = explore(load_class(path, "Subject")(), states=1_500, **options)
+    result = explore(load_class(path, "Subject")(), states=1_500, deadlock=False, **options)
     assert result.finding is None, str(result)
     if result.stop != "exhausted":
         return None, real

@@ -347,9 +347,9 @@ class Harmless:
         ("attribute_of_loop", "sets loop.label"),
     ],
 )
-def test_a_use_that_may_be_harmless_gets_a_warning(name, message):
+def test_a_use_that_may_be_harmless_is_a_doubt(name, message):
     result = search(vars(Harmless)[name])
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is Verdict.UNDECIDED
     assert message in "".join(list_doubts(result))
 
 

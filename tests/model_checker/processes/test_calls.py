@@ -511,7 +511,8 @@ def test_all_kinds_of_search_agree(options):
                 return
 
     plain, other = explore(Lossy(), direct="off"), explore(Lossy(), **options)
-    assert (other.verdict, other.states) == (plain.verdict, plain.states) == (Verdict.HOLDS, plain.states)
+    assert (other.verdict, other.states) == (plain.verdict, plain.states) == (Verdict.VIOLATED, plain.states)
+    assert other.finding.kind == plain.finding.kind == "stuck", "a lost reply leaks the lock"
 
 
 def test_caller_needs_a_process():

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from dscheck import Model, Result, Verdict, explore
+from dscheck import Model, Result, explore
 from dscheck.checker.catalogue import names
 from dscheck.checker.search.diagnostics.fast_paths import diagnosis, methods
 from dscheck.checker.search.diagnostics.fast_paths.lost_path import FastPath
@@ -200,7 +200,7 @@ def test_error_in_the_diagnosis_is_reported_beside_the_verdict(
     monkeypatch.setattr(methods.MethodDiagnosis, "explain", lambda _: 1 / 0)
     with speed_up_clock(1e6):
         result = explore(load(UNCOMPILED.source), profile=profile)
-    assert (result.stop, result.verdict) == ("exhausted", Verdict.HOLDS)
+    assert (result.stop, result.finding) == ("exhausted", None)
     assert "failed with ZeroDivisionError('division by zero') at test_lost_paths.py:" in str(result)
 
 

@@ -171,7 +171,7 @@ def test_an_exception_outside_a_step_is_a_model_error(where: str, what: str) -> 
 @pytest.mark.slow
 def test_the_model_holds_if_nothing_raises() -> None:
     """This is the premise of the tests above."""
-    assert explore(Quits(where="nowhere")).verdict is Verdict.HOLDS
+    assert explore(Quits(where="nowhere"), accept="vacuous:fine").verdict is Verdict.HOLDS
 
 
 SPECIFICATION = """

@@ -550,7 +550,7 @@ def test_a_violation_beyond_the_depth_is_no_fault_of_the_view() -> None:
         def close(self) -> bool:
             return self.leader - self.follower < 5
 
-    assert explore(Wide, window=5, depth=4).verdict is Verdict.HOLDS
+    assert explore(Wide, window=5, depth=4, auto_walks=False).verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow

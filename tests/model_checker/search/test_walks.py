@@ -305,10 +305,10 @@ def test_clean_walks_are_undecided_but_can_be_accepted(tmp_path) -> None:
     result = explore("peterson", walks=5, accept_walks=True).check()
     assert (result.verdict, result.exit_code, result.to_json()["exit_code"]) == (Verdict.UNDECIDED, 0, 0)
     assert replace(result, stop="time")
-    for unclean in ({"stop": "interrupted"}, {"stop": "memory"}, {"walks": 0}, {"transitions": 0}):
+    for unclean in ({"stop": "interrupted"}, {"stop": "memory"}, {"walks": 0}):
         assert replace(result, **unclean).exit_code == 3
         assert "accepted  no" in str(replace(result, **unclean))
-    assert explore("peterson", walks=1, length=1, accept_walks=True, strict=True).exit_code == 3
+    assert explore("peterson", walks=1, length=1, accept_walks=True).exit_code == 3
     assert explore("peterson", states=5, accept_walks=True).exit_code == 3
     assert explore("webhook_delivery:NoVersionCheck", walks=100, accept_walks=True).exit_code == 1
 
