@@ -88,15 +88,15 @@ def test_a_rare_line_gets_its_turn(direct, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("has_few_runs")
-def test_strict_completes_the_audit_or_is_undecided(monkeypatch):
+def test_the_audit_is_completed_or_the_verdict_is_undecided(monkeypatch):
     monkeypatch.setattr(ordered_search, "limit_states", lambda _: 10)
-    assert explore(Buffering()).account.open_doubts[0].name.startswith("key-order:")
+    assert explore(Buffering()).verdict is Verdict.HOLDS
     assert explore(Buffering(), audit="none").verdict is Verdict.HOLDS
     result = explore(Buffering(), strict=True, profile=True)
     assert (result.verdict, result.states, result.account.left_out) == (Verdict.HOLDS, 16 * 8, ())
     assert "the order of keys" in str(result)
     monkeypatch.setitem(dict_order._BY_MODE, "strict", dict_order.Effort(10, 10))
-    assert explore(Buffering(), strict=True).verdict is Verdict.UNDECIDED
+    assert explore(Buffering()).account.open_doubts[0].name.startswith("key-order:")
     assert explore(Buffering(), strict=True, audit="all").verdict is Verdict.HOLDS
     assert prove(Buffering(), strict=True).verdict is Verdict.UNDECIDED
 

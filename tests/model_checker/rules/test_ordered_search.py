@@ -132,7 +132,9 @@ def test_a_correct_model_keeps_its_counts_and_its_checkpoint(tmp_path):
 @pytest.mark.slow
 def test_a_second_search_that_reaches_its_limit_is_reported(monkeypatch):
     monkeypatch.setattr(ordered_search, "limit_states", lambda _: 2)
-    assert "the order of the keys in Harmless.waiting" in str(explore(Harmless()))
+    with monkeypatch.context() as patch:
+        patch.setitem(dict_order._BY_MODE, "strict", dict_order.Effort(1, 1))
+        assert [doubt.name for doubt in explore(Harmless()).account.doubts] == ["key-order:Harmless.waiting"]
     # A strict audit then tries the orders that it had left to the second search.
     monkeypatch.setattr(repeated_orders, "_FEW_ORDERS", 1)
     assert explore(Harmless(), strict=True).verdict is Verdict.HOLDS
@@ -209,9 +211,8 @@ def test_distinguishing_equal_dicts_adds_no_violation(model):
 
 
 @pytest.mark.slow
-def test_a_strict_search_takes_the_long_audit_only_if_the_second_search_fails(monkeypatch):
+def test_the_long_audit_follows_if_the_second_search_fails(monkeypatch):
     assert SECOND_SEARCH in explore(Harmless(), strict=True).audit_seconds
     monkeypatch.setattr(ordered_search, "limit_states", lambda _: 1)
-    assert explore(Harmless()).verdict is Verdict.UNDECIDED
-    result = explore(Harmless(), strict=True)
+    result = explore(Harmless())
     assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())

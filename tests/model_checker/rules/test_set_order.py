@@ -203,6 +203,7 @@ def test_a_dependence_is_searched_and_the_code_is_restored(tmp_path):
         "self.result = list(map(tuple, [self.frozen]))",
         "self.result = {name: n for n, name in enumerate(self.open)}",
         "self.result = deque(self.open)",
+        "self.result = json.dumps({'names': self.frozen}, default=list)",
         "self.result = any(self.log.append(name) is None for name in self.finite)",
         "self.log.extend(self.finite)",
         "self.log += self.open",
@@ -246,6 +247,7 @@ def test_a_step_that_shows_the_order_is_named(tmp_path, use):
         "self.result = len(list({first, len, object()}))",
         "self.result = dict(iterable=self.frozen)",
         "self.open.update(self.finite)",
+        "self.result = json.dumps({'names': self.frozen}, default=sorted)",
         "self.result = json.dumps(sorted(self.finite))",
         "self.result = statistics.mode([len(self.finite)])",
         "(_, _), self.result = 'ab', self.frozen",
@@ -268,7 +270,6 @@ def test_a_step_whose_outcome_is_the_same_in_any_order_is_not(tmp_path, use):
     [
         "self.result = statistics.multimode(self.finite)",
         "self.result = operator.indexOf(self.finite, 'a') if 'a' in self.finite else 0",
-        "self.result = json.dumps({'names': self.frozen}, default=list)",
         "self.result = Route(self.open)[:1]",
         "self.result = [*self.log] = self.frozen",
     ],

@@ -249,10 +249,9 @@ class DictOrderAudit:
         """Try many more runs and orders. A second search is usually much faster, so this comes last."""
         mode, budget = self._question.mode, self._question.budget
         has_skipped = self._repeated is not None and self._repeated.has_skipped_orders
-        is_last = not self._can_search_again and mode != "none"
-        is_needed = is_last and (
-            has_skipped or self.may_compare_shared or (self.has_evidence and self.open_labels)
-        )
+        is_used = self.may_compare_shared or (self.has_evidence and bool(self.open_labels))
+        # Orders that were too many for the second search are too many for this stage.
+        is_needed = not self._can_search_again if has_skipped else is_used and mode != "none"
         if budget.is_expired or not (mode == "strict" or is_needed):
             return Open(labels)
         with phases.auditing("the order of keys"), enforce_limits(budget.seconds_left, budget.memory):

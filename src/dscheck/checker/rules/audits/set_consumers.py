@@ -36,6 +36,8 @@ _REJECTING_SETS: Final = frozenset(
     | {"time", "datetime", "os", "posix", "sys", "threading", "contextvars", "inspect", "weakref"}
 )
 """These iterate over a set only through a consumer that they get, as in `json.dumps(s, default=list)`."""
+_KEEPING_SETS: Final = ("pickle", "marshal", "pprint")
+"""These sort a set, or store it so that it is read back as one."""
 _TAKE_CLASSES: Final = ("isinstance", "issubclass", "cast", "defaultdict", "field", "var")
 """These may get a class such as `list`, and never call it with an argument."""
 _SEQUENCES: Final = (list, deque, UserList)
@@ -46,6 +48,11 @@ def is_consumer(value: object) -> bool:
     if behavior := find_behavior(value):
         return behavior.may_show_order
     return is_opaque(value) and _find_public_package(value) not in _REJECTING_SETS
+
+
+def needs_consumer(function: object) -> bool:
+    """Return whether an opaque function shows the order of a set only through a function that it gets."""
+    return _find_public_package(function) in (*_REJECTING_SETS, *_KEEPING_SETS)
 
 
 def is_opaque(value: object) -> bool:

@@ -31,6 +31,7 @@ from dscheck.checker.rules.audits.set_consumers import (
     ITERABLE_KEYWORDS,
     ITERATING_METHODS,
     is_opaque,
+    needs_consumer,
     shows_order,
 )
 from dscheck.checker.rules.python_functions import Behavior, find_behavior, list_behaviors
@@ -246,7 +247,11 @@ class Site(NamedTuple):
         return function(*arguments, **{name: prepare(name, value) for name, value in options.items()})
 
     def _call_opaque(self, function: Callable[..., Any], /, *given: Any, **options: Any) -> Any:
-        self.give_up((given, options))
+        # In `json.dumps(x, cls=Encoder)`, the methods of that class may not be instrumented.
+        if needs_consumer(function) and "cls" not in options and type(function) is not MethodType:
+            options = {name: self.bind(one) if callable(one) else one for name, one in options.items()}
+        else:
+            self.give_up((given, options))
         return function(*given, **options)
 
     def _pop(self, members: Any) -> Any:
