@@ -7,10 +7,9 @@ agree with it, which shows that merging them was right.
 from contextlib import suppress
 from textwrap import dedent, indent
 
-from dscheck import Verdict, explore
+from dscheck import explore
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.traces.from_engine import read_variables
-from support.doubts import decide_without_coverage
 
 TEMPLATE = """
 import itertools
@@ -128,8 +127,10 @@ def compare(methods, path, *, paths=150, depth=7, **options):
     changes = {"items": "self.items[:] = [self.x, *self.items][:3]", "table": 'self.table["b"] = self.x'}
     disturb = "; ".join(line for name, line in changes.items() if f"self.{name}" in methods) or "pass"
     path.write_text(text := TEMPLATE.format(methods=indent(dedent(methods), "    "), disturb=disturb))
-    result = explore(load_class(path, "Subject")(), depth=depth, **options)
-    assert decide_without_coverage(result) is Verdict.HOLDS, str(result)
+    result = explore(
+        load_class(path, "Subject")(), depth=depth, **{"auto_walks": False, "deadlock": False, **options}
+    )
+    assert (result.is_finished, result.finding) == (True, None), str(result)
     system, search = result.graph.system, result.graph.search
     namespace = {"__name__": __name__}
     exec(compile(text.partition("class Subject")[0], path, "exec"), namespace)

@@ -25,7 +25,6 @@ from dscheck import (
     require,
     var,
 )
-from support.doubts import list_doubts
 
 
 class Store(Node):
@@ -622,8 +621,7 @@ def test_the_order_of_a_set_is_audited_in_a_remote_method():
             return self.registry.pick_name()
 
     for model in (Direct, Late):
-        [warning] = list_doubts(explore(model()))
-        assert f"line {Registry.pick_name.__wrapped__.__code__.co_firstlineno + 3}): the outcome" in warning
+        assert explore(model()).finding.name == "picks_a"
 
 
 @pytest.mark.slow

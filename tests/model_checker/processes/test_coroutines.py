@@ -420,12 +420,12 @@ def test_a_coroutine_may_call_a_mock():
 @pytest.mark.slow
 def test_the_audit_of_sets_sees_the_code_of_a_task():
     async def pick(self):
-        self.x = next(iter({self.x, 1} - {7}))
+        self.x = next(iter({self.x, 9} - {7}))
 
     async def run(self):
         await asyncio.gather(pick(self))
 
-    assert "order" in str(search(run))
+    assert search(run).finding.name == "is_small"
 
 
 @pytest.mark.slow

@@ -250,7 +250,7 @@ def test_it_is_no_deadlock_if_all_processes_are_done():
             require(self.x == limit)
 
     assert search(Ending, deadlock=True).verdict is Verdict.HOLDS
-    assert search(Stuck).verdict is Verdict.HOLDS
+    assert search(Stuck, deadlock=False).verdict is Verdict.HOLDS
     text = str(search(Stuck, deadlock=True))
     assert "is false" not in text
     assert "block() requires self.x == limit" in text

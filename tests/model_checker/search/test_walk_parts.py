@@ -87,7 +87,7 @@ def test_the_account_counts_all_parts() -> None:
     assert sum(cost.compiled_runs for cost in result.profile) == direct_runs > 0
 
 
-def test_the_assumptions_of_the_audits_are_kept() -> None:
+def test_the_omissions_of_the_audits_are_kept() -> None:
     log = []
 
     class Logging(Digits):
@@ -97,7 +97,7 @@ def test_the_assumptions_of_the_audits_are_kept() -> None:
 
     result = explore(Logging(), walks=40, workers=2, audit="none", **OPTIONS)
     assert result.states_accuracy == "lower bound"
-    assert sum("affect no step" in text for text in result.account.assumptions) == 1
+    assert [omission.name for omission in result.account.left_out] == ["sampled-changes"]
 
 
 def test_the_fallbacks_of_all_parts_are_counted() -> None:
