@@ -30,10 +30,13 @@ MUTANTS = [mutant for name in NAMES for mutant in load(name).mutants]
 @pytest.mark.sampled(ci=12)
 @pytest.mark.parametrize(("name", "params"), [*subsample(PROVED)], ids=str)
 def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
-    proof = prove(load(name)(**params), infer=False)
+    model = load(name)(**params)
+    invariants = tuple(method.name for method in model.declared("always"))
+    is_too_large_to_search = params.get("nodes", 0) > 10
+    proof = prove(model, infer=False, properties=invariants if is_too_large_to_search else None)
     assert proof.verdict is Verdict.HOLDS, proof
     assert proof.is_closed
-    assert proof.properties == tuple(method.name for method in load(name)(**params).declared("always"))
+    assert proof.properties == invariants
     assert not proof.dropped
 
 

@@ -58,7 +58,9 @@ def compare(make: Callable[[], Model], search: int, k: int) -> None:
         expected = is_inductive(make(), MAX_STATES, k)
     except TooManyStates:
         return
-    proof = prove(make(), search=search, k=k)
+    invariants = [method.name for method in make().declared("always")]
+    # A random model has many slips, such as actions that are never enabled.
+    proof = prove(make(), search=search, k=k, properties=invariants, allow_vacuous=True)
     assert proof.is_closed
     assert (proof.verdict is Verdict.HOLDS) == (expected and begins_within_bound(make())), proof
     if proof.cti is not None and k == 1:
@@ -123,7 +125,7 @@ def test_houdini_keeps_exactly_the_inductive_lemmas(program: guarded.Program) ->
         with_it, without_it = is_inductive(model, MAX_STATES), is_inductive(without(), MAX_STATES)
     except TooManyStates:
         return
-    proof = prove(guarded.build(program), houdini=True)
+    proof = prove(guarded.build(program), houdini=True, allow_vacuous=True)
     assert set(proof.lemmas) | set(proof.dropped) == {"helps"}
     if proof.verdict is Verdict.HOLDS:
         assert without_it if proof.dropped else with_it
