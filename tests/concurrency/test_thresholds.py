@@ -219,5 +219,8 @@ class Wide:
 def test_default_budget_is_raised_if_few_pairs_are_covered(monkeypatch, capsys, options, is_raised):
     monkeypatch.setattr(trials, "_DEFAULT_SECONDS", 0.3)
     monkeypatch.setattr(trials, "_MAX_DEFAULT_SECONDS", 2.0)
+    monkeypatch.setattr(trials, "_MIN_EXTENSION_SECONDS", 0)
     linearizable(allow_vacuous=True, **options)(lambda: Wide())()
-    assert ("10 of 10 pairs" in capsys.readouterr().out) is is_raised
+    summary = capsys.readouterr().out
+    assert ("10 of 10 pairs" in summary) is is_raised
+    assert ("the time ran out" in summary) is not is_raised
