@@ -17,6 +17,7 @@ import pytest
 
 from dscheck import Model, Verdict, action, always, explore, follow, var
 from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
+from support.doubts import decide_without_coverage
 
 KINDS = (set, list, dict)
 kind_of = type
@@ -212,7 +213,10 @@ def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct
             return all(type(tm.prepared) is set for tm in self.all(TM))
 
     result = explore(Typed(nodes=2), direct=direct)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, explore(TwoPhaseCommit(nodes=2)).states)
+    assert (decide_without_coverage(result), result.states) == (
+        Verdict.HOLDS,
+        explore(TwoPhaseCommit(nodes=2)).states,
+    )
 
 
 def test_a_subclass_of_list_is_a_list_unless_it_adds_behaviour():
