@@ -246,7 +246,7 @@ def test_a_property_of_the_same_kind_replaces_a_renamed_one_only_if_it_is_marked
     assert explore(Mine).finding is None
 
 
-def test_a_helper_that_may_be_an_override_is_one_with_a_warning():
+def test_a_helper_that_may_be_an_override_is_one_with_a_doubt():
     class Mine(WebhookDelivery):
         def is_newer(self, e, version):
             return version >= e.known

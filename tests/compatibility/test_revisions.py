@@ -50,9 +50,8 @@ def test_an_old_checkpoint_resumes_against_the_model_as_it_was(tmp_path):
         resumed = explore("idempotent_receiver", checkpoint=folder)
         assert (resumed.verdict, resumed.states, resumed.origin.revision) == (Verdict.HOLDS, 44, 1)
         assert [omission.what for omission in resumed.account.left_out] == ["within_window"]
-        [warning] = resumed.warnings
-        assert warning.startswith(NOTE)
-        assert "start again with another checkpoint folder" in warning
+        [note] = [text for text in resumed.account.assumptions if text.startswith(NOTE)]
+        assert "start again with another checkpoint folder" in note
     assert json.loads((folder / "search.json").read_bytes())["schema"] == "dscheck.checkpoint/2"
 
 
@@ -63,7 +62,7 @@ def test_checkpoints_and_results_name_their_revision(revision, states, tmp_path)
     assert first.to_json()["model"]["revision"] == revision
     assert json.loads((tmp_path / "search.json").read_bytes())["revision"] == revision
     resumed = explore("idempotent_receiver", checkpoint=tmp_path)
-    assert (resumed.states, bool(resumed.warnings)) == (states, revision == 1)
+    assert (resumed.states, NOTE in str(resumed)) == (states, revision == 1)
 
 
 def test_a_parameter_that_the_revision_lacks_is_not_ignored(tmp_path):

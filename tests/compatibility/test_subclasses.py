@@ -1,4 +1,4 @@
-"""A correct subclass of a catalogue model holds, whatever a later revision has added to the model."""
+"""Subclasses of catalogue models to which a later revision has added members."""
 
 from __future__ import annotations
 
@@ -44,55 +44,32 @@ class KeepsAll(IdempotentReceiver):
         r.remembered.add(number)
 
 
+def describe_former_revision(result):
+    [doubt] = [doubt for doubt in result.account.doubts if doubt.name == "former-revision"]
+    return str(doubt)
+
+
 def left_out(result):
     return [omission.what for omission in result.account.left_out]
 
 
+class Unbounded(KeepsAll):
+    within_window = None
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
-def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
+def test_an_inherited_property_counts_unless_it_is_removed(engine):
     result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
-    assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
-    assert result.sentence().endswith("states, apart from within_window")
-    assert result.warnings[0].endswith("dscheck explore --property within_window")
+    assert (result.verdict, result.finding.name) == (Verdict.VIOLATED, "within_window")
+    assert "within_window = None" in str(result)
+    assert explore(Unbounded, engine=engine, losses=0, duplicates=0).verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
-def test_an_advisory_property_counts_if_it_is_selected_or_declared_again():
-    class Bounded(KeepsAll):
-        within_window = IdempotentReceiver.within_window
-
-    assert explore(KeepsAll, properties=["within_window"]).verdict is Verdict.VIOLATED
-    assert explore(Bounded).finding.name == "within_window"
 
 
-@pytest.mark.slow
-def test_an_advisory_property_does_not_hide_a_later_violation():
-    class RepeatsTheLast(KeepsAll):
-        def is_new(self, r: Receiver, number: Number) -> bool:
-            return len(r.remembered) == 3 or super().is_new(r, number)
-
-    assert explore(RepeatsTheLast).finding.name == "nothing_twice"
 
 
-def test_an_advisory_property_may_raise():
-    class Counts(Receiver):
-        remembered: int = durable(0)
-
-    class InOrder(IdempotentReceiver):
-        receiver_class = Counts
-
-        def may_send(self, s: Sender, number: Number) -> bool:
-            return len(s.answered) == s.sent
-
-        def is_new(self, r: Receiver, number: Number) -> bool:
-            return number > r.remembered
-
-        def remember(self, r: Receiver, number: Number) -> None:
-            r.remembered = number
-
-    result = explore(InOrder, orders=2)
-    assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
 
 
 @pytest.mark.slow
@@ -109,76 +86,39 @@ def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_chang
         assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["non_blocking"])
 
 
-@pytest.mark.slow
-def test_a_checkpoint_resumes_without_the_advisory_property_that_failed(tmp_path):
-    whole = explore(KeepsAll)
-    first = explore(KeepsAll, states=whole.states - 10, checkpoint=tmp_path)
-    assert (first.stop, left_out(first)) == ("states", ["within_window"])
-    resumed = explore(KeepsAll, checkpoint=tmp_path)
-    assert (resumed.verdict, resumed.levels, left_out(resumed)) == (
-        whole.verdict,
-        whole.levels,
-        left_out(whole),
-    )
 
 
 @pytest.mark.slow
-def test_a_proof_leaves_out_an_advisory_property_that_fails():
+def test_a_proof_fails_for_an_inherited_property():
     class Borrows(Bulkhead):
         def setup(self) -> None:
             super().setup()
             for pool in self.taken:
                 self.taken[pool] = self.size + 1
 
-        @always
-        def positive(self) -> bool:
-            return self.size > 0
-
         spared = None
 
     proof = prove(Borrows)
-    assert (proof.verdict, proof.properties) == (Verdict.HOLDS, ("positive",))
-    assert "within_size" in left_out(proof)
-    assert proof.sentence().endswith("in every state, apart from within_size")
-    assert prove(Borrows, properties=["within_size"]).verdict is Verdict.VIOLATED
-    assert prove(type("OnlyAdvisory", (Borrows,), {"positive": None})).verdict is Verdict.UNDECIDED
+    assert (proof.verdict, proof.finding.name) == (Verdict.VIOLATED, "within_size")
 
 
-class Raises(KeepsAll):
-    """Only `within_window` compares a length with the window, and that raises."""
-
-    def setup(self) -> None:
-        super().setup()
-        vars(self)["window"] = Incomparable(self.window)
 
 
-class Incomparable(int):
-    def __ge__(self, other):
-        raise NotImplementedError
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cls", [KeepsAll, Raises])
-def test_follow_leaves_out_an_advisory_property_that_fails(cls, tmp_path):
-    model, log = cls(losses=0, duplicates=0), tmp_path / "saved.json"
-    saved = explore(KeepsAll(losses=0, duplicates=0), properties=["within_window"]).to_json()
-    log.write_text(json.dumps(saved))
-    for options in ({}, {"separate": True}):
-        result = follow(model, log, **options)
-        assert result.verdict is Verdict.HOLDS
-        assert result.sentence().endswith(", apart from within_window")
-    assert follow(model, log, strict=True).verdict is Verdict.UNDECIDED
-    assert follow(KeepsAll(**model.params), log, properties=["within_window"]).verdict is Verdict.VIOLATED
+@pytest.mark.parametrize("separate", [False, True])
+def test_a_log_may_violate_an_inherited_property(separate, tmp_path):
+    params, log = {"losses": 0, "duplicates": 0}, tmp_path / "saved.json"
+    log.write_text(json.dumps(explore(KeepsAll(**params)).to_json()))
+    assert follow(KeepsAll(**params), log, separate=separate).verdict is Verdict.VIOLATED
+    assert follow(Unbounded(**params), log, separate=separate).verdict is Verdict.HOLDS
+
+
 
 
 @pytest.mark.slow
-def test_a_proof_leaves_out_a_new_property_that_raises():
-    proof = prove(Raises(orders=1, losses=0, duplicates=0))
-    assert (proof.finding, proof.failed_advisory[0]) == (None, "within_window")
-
-
-@pytest.mark.slow
-def test_an_advisory_property_catches_generated_mutants():
+def test_an_inherited_property_catches_generated_mutants():
     class Same(IdempotentReceiver):
         pass
 
@@ -191,7 +131,7 @@ def test_an_advisory_property_catches_generated_mutants():
 
 
 @pytest.mark.slow
-def test_an_unreached_advisory_goal_is_a_warning():
+def test_an_inherited_goal_must_be_reached():
     class OwnElection(Raft):
         def become_leader(self, s: Server) -> None:
             require(s.role == "candidate" and len(s.votes) == self.nodes)
@@ -199,9 +139,7 @@ def test_an_unreached_advisory_goal_is_a_warning():
             s.next, s.match = each(len(s.log) + 1), each(0)
 
     result = explore(OwnElection, nodes=2, crashes=0)
-    assert (result.verdict, result.unreached) == (Verdict.HOLDS, ("changes_leader",))
-    assert result.sentence().endswith("apart from changes_leader")
-    assert left_out(result) == ["changes_leader"]
+    assert (result.verdict, result.unreached) == (Verdict.VIOLATED, ("changes_leader",))
 
 
 class AbortsAfterCommit(Saga):
@@ -217,7 +155,7 @@ def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(
     kept = {one.name: members[one.name] for one in original if one.kind == redefined}
     result = explore(type("Same", (AbortsAfterCommit,), kept), services=1)
     assert result.finding.name == "outcome_is_final"
-    assert result.warnings[-1].endswith("write `outcome_is_final = None` there")
+    assert "outcome_is_final = None" in result.notes[-1]
     assert explore(type("Weaker", (AbortsAfterCommit,), dict.fromkeys(members)), services=1)
 
 
@@ -227,20 +165,10 @@ def test_a_violation_in_a_corrected_model_names_the_former_revision():
         def is_past(self, t, time):
             return self.earliest(t) >= time
 
-    assert explore(ShortWait).warnings[-1].endswith("base it on dscheck.models.at_revision(..., 1)")
+    assert explore(ShortWait).notes[-1].endswith("base it on dscheck.models.at_revision(..., 1)")
     assert explore(at_revision(ShortWait, 1))
 
 
-@pytest.mark.slow
-def test_a_mutant_is_caught_by_the_property_that_it_names():
-    class Base(KeepsAll):
-        pass
-
-    @mutant(of=Base, breaks="within_window")
-    class Grows(Base):
-        pass
-
-    assert explore(Grows).finding.name == "within_window"
 
 
 @pytest.mark.slow
@@ -262,9 +190,9 @@ def test_a_node_keeps_a_name_that_a_later_revision_added(name, member):
         server = type("Own", (Server,), {name: member})
 
     result = explore(Mine, **SMALL_RAFT)
-    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
+    assert (result.verdict, result.origin.revision) == (Verdict.UNDECIDED, 1)
     assert result.states == explore(at_revision(Raft, 1), **SMALL_RAFT).states
-    assert result.warnings[-1].endswith(f"rename Own.{name}")
+    assert describe_former_revision(result).endswith(f"rename Own.{name}")
     assert left_out(result) == ["follower_commits, changes_leader"]
 
 
@@ -365,8 +293,8 @@ class HasAMixinLast(IdempotentReceiver, Helpers):
 @pytest.mark.parametrize("engine", ["explicit", "auto"])
 def test_a_model_that_conflicts_with_a_later_revision_gets_the_former(model, engine):
     result = explore(model, engine=engine)
-    assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
-    assert "the subclass conflicts with that" in result.warnings[-1]
+    assert (result.verdict, result.origin.revision) == (Verdict.UNDECIDED, 1)
+    assert "the subclass conflicts with that" in describe_former_revision(result)
     assert isinstance(model(), model)
 
 
@@ -393,7 +321,7 @@ def test_a_node_keeps_a_constant_whose_name_a_later_revision_added():
             for s in self.all(Server):
                 s.prefixes = ("a",)
 
-    result = explore(Mine, **SMALL_RAFT)
+    result = explore(Mine, accept="former-revision", **SMALL_RAFT)
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 1)
 
 
@@ -406,20 +334,6 @@ def test_a_new_property_does_not_call_a_subclass_s_own_helper():
     assert "serializable" not in [one.name for one in Mine().declared("always")]
 
 
-@pytest.mark.slow
-def test_a_sweep_does_not_reuse_an_old_violation_of_an_advisory_property(tmp_path, monkeypatch):
-    stored = explore(KeepsAll, properties=["within_window"]).to_json()
-    stored["inputs"] = {"files": {}, "environment": {}}
-    runs = []
-    monkeypatch.setattr(LocalRunner, "run", lambda *_: runs.append(1) or stored)
-    command = ("sweep", "idempotent_receiver", "--into", tmp_path)
-    for _ in range(2):
-        dscheck(*command)
-    assert len(runs) == 1
-    del stored["model"]["revision"]
-    next(tmp_path.iterdir()).write_text(json.dumps(stored), "utf-8")
-    dscheck(*command)
-    assert len(runs) == 2
 
 
 def test_new_budgets_and_actions_can_be_replaced():

@@ -18,7 +18,7 @@ from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_
 NAMES: Final = tuple(SLIPS)
 PAIRS: Final = 4
 """The number of pairs of twins for each slip."""
-REACTIONS: Final = ("stopped", "warned", "silent", "crash")
+REACTIONS: Final = ("stopped", "silent", "crash")
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""`--strict` in every command and Python entry point that can say "holds"."""
+"""`--strict`, `--accept` and `--allow-vacuous` in every command and Python entry point that can say "holds"."""
 
 from __future__ import annotations
 
@@ -44,6 +44,10 @@ class Broken(Idle):
         self.value += 2
 
 
+class Declared(Idle):
+    accepted_doubts = ("never-enabled:reset",)
+
+
 class Flagged(Idle):
     strict: bool = param(False)
 
@@ -64,7 +68,7 @@ class Spare(Bit):
     def is_number(self) -> bool:
         return isinstance(self.value, int)
 """
-IDLE = "a strict check allows no warning: never enabled in any of 2 states: reset"
+ACCEPT = ("--accept", "never-enabled:reset")
 
 
 @pytest.fixture(autouse=True)
@@ -91,7 +95,7 @@ class Checked(Toggle):
 def test_every_command_that_accepts_doubts_can_be_strict():
     for name in main.list_commands(None):
         flags = {flag for option in main.get_command(None, name).params for flag in option.opts}
-        assert ("--strict" in flags) == ("--allow-vacuous" in flags or name == "prove"), name
+        assert ("--strict" in flags) == ("--accept" in flags) == ("--allow-vacuous" in flags), name
 
 
 @pytest.mark.sampled(7)
@@ -132,13 +136,20 @@ def test_the_opposite_keywords_are_refused(call):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
-def test_explore_is_undecided_after_a_warning(engine):
-    assert dscheck("explore", "bits.py:Idle", "--engine", engine).exit_code == 0
-    result = dscheck("explore", "bits.py:Idle", "--engine", engine, "--strict", "--junit", "out.xml")
-    assert result.exit_code == 3
-    assert result.output.startswith(f"Idle is undecided: {IDLE}\n")
-    assert "leave out --strict" in result.output
+def test_explore_is_undecided_until_its_doubt_is_accepted(engine):
+    search = ("explore", "bits.py:Idle", "--engine", engine)
+    result = dscheck(*search, "--junit", "out.xml")
+    assert (result.exit_code, " ".join(ACCEPT) in result.output) == (3, True)
     assert "<error" in Path("out.xml").read_text()
+    assert dscheck(*search, "--accept", "never-enabled:flip").exit_code == 3
+    assert dscheck(*search, *ACCEPT, "--strict").exit_code == 0
+    assert dscheck("explore", "bits.py:Declared", "--engine", engine).exit_code == 0
+
+
+@pytest.mark.slow
+def test_accepting_hides_neither_a_violation_nor_a_limit():
+    assert dscheck("explore", "bits.py:Broken", "--allow-vacuous").exit_code == 1
+    assert dscheck("explore", "peterson", "--states", 3, "--allow-vacuous").exit_code == 3
 
 
 @pytest.mark.slow
@@ -153,10 +164,10 @@ def test_explore_accepts_a_selection_and_keeps_a_violation():
 def test_a_model_keeps_its_parameter():
     own = dscheck("explore", "bits.py:Flagged", "--strict", "--allow-vacuous")
     assert (own.exit_code, "strict True" in own.output) == (0, True)
-    assert dscheck("explore", "bits.py:Flagged", "--dscheck-strict").exit_code == 3
-    result = explore(Toggle, strict=True)
+    assert dscheck("explore", "bits.py:Flagged", "--dscheck-strict", "--allow-vacuous").exit_code == 2
+    result = explore(Checked, strict=True)
     assert (result.verdict, result.params) == (Verdict.HOLDS, {"strict": True})
-    assert "no property was checked" in explore(Toggle(), strict=True).sentence()
+    assert explore(Checked(), strict=True).account.strict
     assert prove(Checked, strict=True).params == {"strict": True}
 
 
@@ -164,8 +175,9 @@ def test_a_model_keeps_its_parameter():
 @pytest.mark.parametrize(
     ("first", "second", "status"),
     [
-        ([], ["--strict"], 3),
-        (["--strict"], [], 3),
+        ([], [], 3),
+        ([], ACCEPT, 0),
+        (ACCEPT, [], 0),
         (["--allow-vacuous"], ["--strict"], 3),
         (["--strict"], ["--allow-vacuous"], 0),
         ([], ["--strict", "--allow-vacuous"], 2),
@@ -178,32 +190,26 @@ def test_resume_respects_the_present_flag(first, second, status):
 
 @pytest.mark.exhaustive
 def test_sweep_does_not_reuse_a_lenient_result():
-    assert dscheck("sweep", "bits.py:Idle", "--into", "cache").exit_code == 0
-    result = dscheck("sweep", "bits.py:Idle", "--into", "cache", "--strict")
-    assert (result.exit_code, f"warning: Idle: {IDLE}" in result.output) == (3, True)
-    assert "reused" in dscheck("sweep", "bits.py:Idle", "--into", "cache").output
-    assert dscheck("sweep", "bits.py:Mutated", "--mutants", "--strict").exit_code == 1
+    sweep = ("sweep", "bits.py:Idle", "--into", "cache")
+    assert dscheck(*sweep, *ACCEPT).exit_code == 0
+    assert dscheck(*sweep).exit_code == 3
+    assert "reused" in dscheck(*sweep, *ACCEPT).output
+    assert dscheck("sweep", "bits.py:Mutated", "--mutants").exit_code != 0
 
 
 @pytest.mark.slow
-def test_prove_needs_a_selection_if_it_cannot_cover_all_properties():
+def test_prove_leaves_no_property_out():
     assert dscheck("prove", "bits.py:Bit", "--strict").exit_code == 0
     result = dscheck("prove", "two_phase_commit", "--nodes", 2, "--strict")
-    assert (result.exit_code, "--property" in result.output) == (3, True)
-    assert "is undecided: a strict check leaves nothing out: transaction_commit" in result.output
-    assert dscheck("prove", "bits.py:Spare", "--strict", "--property", "is_bit").exit_code == 0
+    assert (result.exit_code, "transaction_commit" in result.output) == (0, True), result.output
 
 
 @pytest.mark.slow
-def test_mutate_counts_its_own_warnings_and_those_of_the_original():
-    assert dscheck("mutate", "bits.py:Bit", "--strict", "--property", "is_set").exit_code == 0
+def test_mutate_has_the_doubts_of_the_original():
     assert dscheck("mutate", "bits.py:Spare").exit_code == 0
-    spare = dscheck("mutate", "bits.py:Spare", "--strict")
-    assert (spare.exit_code, "no warning: no mutant is caught by is_bit" in spare.output) == (3, True)
-    assert dscheck("mutate", "bits.py:Idle", "--only", "flip").exit_code == 0
-    idle = dscheck("mutate", "bits.py:Idle", "--only", "flip", "--strict")
-    output = " ".join(idle.output.split())  # the report is wrapped
-    assert (idle.exit_code, IDLE in output, "leaves nothing" in output) == (3, True, False)
+    idle = dscheck("mutate", "bits.py:Idle", "--only", "flip")
+    assert (idle.exit_code, "never-enabled:reset" in idle.output) == (3, True)
+    assert dscheck("mutate", "bits.py:Idle", "--only", "flip", *ACCEPT).exit_code == 0
 
 
 @pytest.mark.slow
@@ -234,10 +240,9 @@ class Cell:
 @pytest.mark.exhaustive
 def test_a_concurrency_test_fails_if_a_method_always_raises():
     size = {"clients": 2, "calls": 2, "schedules": 3}
-    linearizable(lambda: Cell(), **size)()
     linearizable(lambda: Cell(), strict=True, exclude=["fail"], **size)()
-    with pytest.raises(DscheckError, match=r"leaves nothing out: method fail \(it always raised"):
-        linearizable(lambda: Cell(), strict=True, **size)()
+    with pytest.raises(DscheckError, match=r'accept=\["always-raised:fail"\]'):
+        linearizable(lambda: Cell(), **size)()
 
 
 @pytest.mark.slow
@@ -280,7 +285,7 @@ def test_verify_needs_unused_input_to_be_ignored():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--disk", "parts"]])
-def test_verify_is_undecided_after_a_warning(options):
+def test_verify_lists_results_that_it_does_not_use(options):
     rows = ({"f": "write", "argument": 1, "result": 7}, {"f": "read", "result": 1})
     calls = (
         row | {"process": 0, "call": 2 * index, "return": 2 * index + 1} for index, row in enumerate(rows)
@@ -289,7 +294,7 @@ def test_verify_is_undecided_after_a_warning(options):
     lenient = dscheck("verify", "run.jsonl", *options)
     strict = dscheck("verify", "run.jsonl", "--strict", *options)
     assert (lenient.exit_code, strict.exit_code) == (0, 3)
-    assert "a strict check allows no warning: " in strict.output
+    assert "a strict check leaves nothing out: " in strict.output
 
 
 @pytest.mark.slow

@@ -6,7 +6,6 @@ The other tests fail if a command, a format or a class of results is added witho
 from __future__ import annotations
 
 import sys
-import warnings
 from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path
@@ -17,10 +16,12 @@ import pytest
 from dscheck import Verdict
 from dscheck.cli import main
 from dscheck.cli.output.formats import Outputs
+from dscheck.common.account import Account
 from dscheck.common.notices import Notice
 from dscheck.common.outcome import CheckFailed, Outcome
 from dscheck.consistency.verification import Verification
 from dscheck.recording.matrix.cells import list_notices, sum_accounts
+from dscheck.recording.matrix.schedules import Schedule
 from dscheck.recording.matrix.table import Table
 from dscheck.sweep.table import SweepTable
 from product.notices.cases import CASES, FILES, MARKUP, Case
@@ -74,24 +75,38 @@ def results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[Any]:
 
 @pytest.mark.parametrize("case", [pytest.param(case, marks=case.marks, id=case.line) for case in CASES])
 def test_every_notice_is_in_every_output(
-    case: Case, results: list[Any], request: pytest.FixtureRequest
+    case: Case, results: list[Any], request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(Schedule, "explain_vacuity", lambda *_: MARKUP)  # `matrix` needs a meddling server
     if {"simulate", "crash"} & {*case.line.split(), *case.before.split()}:
         request.getfixturevalue("needs_supervisor")
     if case.before:
         dscheck(*split(case.before))
+    notices, output = run_with_all_outputs(case, [], case.exit_code, results)
+    for kind, text in case.expected.items():
+        assert any(notice.kind == kind and text in str(notice) for notice in notices), notices
+
+    if names := {notice.name for notice in notices if notice.kind == "doubt"}:
+        assert all(f"--accept {name}" in squeeze(output) for name in names), output
+        options = [f"--accept={name}" for name in names]
+        notices, _ = run_with_all_outputs(case, options, case.accepted_code, results)
+        assert case.accepted_code or names == {notice.name for notice in notices if notice.kind == "accepted"}
+
+
+def run_with_all_outputs(
+    case: Case, options: list[str], exit_code: int, results: list[Any]
+) -> tuple[list[Notice], str]:
+    """Assert that each output has each notice. Return those, and the report."""
     formats = sorted(list_output_options(case.command) & READERS.keys())
     command, *arguments = split(case.line)
     end = arguments.index("--") if "--" in arguments else len(arguments)
-    arguments[end:end] = [f"--{name}=out.{name}" for name in formats]
+    arguments[end:end] = [*options, *(f"--{name}=out.{name}" for name in formats)]
     completed = dscheck(command, *arguments)
-    assert completed.exit_code == case.exit_code, completed.output
+    assert completed.exit_code == exit_code, completed.output
 
     result = results[-1]
     assert type(result) in (Table, SweepTable) or format_class(type(result)) in RESULT_CLASSES
     notices = list_notices(result.rows) if isinstance(result, Table) else result.list_notices()
-    for kind, text in case.expected.items():
-        assert any(notice.kind == kind and text in str(notice) for notice in notices), notices
     for text in list_from_fields(result):
         assert any(text in str(notice) for notice in notices), text
 
@@ -104,14 +119,9 @@ def test_every_notice_is_in_every_output(
         for notice in notices:
             for text in list_required(notice, is_report=name in REPORTS):
                 assert squeeze(text) in squeeze(output), f"{name} lacks {notice}:\n{output}"
+    return notices, completed.stdout
 
 
-@pytest.mark.slow
-def test_record_shows_its_warnings_without_a_check(results: list[Any]) -> None:
-    completed = dscheck("record", "shop/systems.py:Mine", "--for", 0.2, "--clients", 2)
-    rows = [line for line in completed.stderr.splitlines() if line.startswith("  warning ")]
-    assert (completed.exit_code, results) == (0, [])
-    assert any(MARKUP in row for row in rows)
 
 
 def split(line: str) -> list[str]:
@@ -133,18 +143,14 @@ def list_output_options(command: str) -> set[str]:
 
 
 def list_from_fields(result: Any) -> Iterator[str]:
-    """Yield the warnings and doubts in the result's other attributes, which its list must not lose."""
+    """Yield the doubts in the result's account, which its list must not lose."""
     if isinstance(result, SweepTable):
-        yield from (text for search in result.results for text in search["warnings"])
-        return
-    account = sum_accounts(result.rows) if isinstance(result, Table) else result.account
-    of_result = getattr(result, "warnings", ())
-    if getattr(result, "verdict", None) is not Verdict.VIOLATED:
-        yield from (*account.warnings, *of_result, *(doubt.reason for doubt in account.doubts))
-    elif isinstance(result, Verification):  # what its levels have left untested does not affect a violation
-        yield from (text for text in account.warnings if text not in of_result)
-    else:
-        yield from (*account.warnings, *of_result)
+        accounts = [Account.from_json(search["account"]) for search in result.results]
+    elif isinstance(result, Table):
+        accounts = [sum_accounts(result.rows)]
+    else:  # what was left untested does not affect a violation
+        accounts = [] if result.verdict is Verdict.VIOLATED else [result.account]
+    return (doubt.reason for account in accounts for doubt in account.doubts)
 
 
 def list_required(notice: Notice, *, is_report: bool) -> list[str]:
@@ -168,14 +174,11 @@ def read_in_python(result: Outcome) -> dict[str, str]:
     """Return what a script, a notebook and pytest show."""
     names = (name for name in METHOD_READERS if hasattr(result, name))
     outputs = {name: METHOD_READERS[name](getattr(result, name)()) for name in names}
-    with warnings.catch_warnings(record=True) as shown:
-        warnings.simplefilter("error")  # not even this may fail a pass
-        try:
-            result.check()
-        except CheckFailed as failure:
-            return outputs | {"failed check": str(failure)}
-    assert [warning.filename for warning in shown] == [__file__]
-    return outputs | {"passed check": str(shown[0].message)}
+    try:
+        result.check()
+    except CheckFailed as failure:
+        outputs["failed check"] = str(failure)
+    return outputs
 
 
 @pytest.mark.slow
@@ -184,7 +187,7 @@ def test_the_cases_cover_the_command_and_its_formats(command: str) -> None:
     assert list_output_options(command) <= {*READERS, *TRACE_FORMATS, *OTHER_OUTPUT_OPTIONS}
     kinds = {kind for case in CASES if case.command == command for kind in case.expected}
     # A replay never holds, so nothing is a doubt.
-    assert kinds >= ({"warning", "undecided"} if command == "replay" else {"warning", "doubt", "undecided"})
+    assert kinds >= ({"undecided"} if command == "replay" else {"doubt", "undecided"})
 
 
 @pytest.mark.slow
