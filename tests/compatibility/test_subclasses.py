@@ -9,14 +9,12 @@ import pytest
 from dscheck import (
     Verdict,
     action,
-    always,
     budget,
     durable,
     each,
     eventually,
     explore,
     follow,
-    mutant,
     mutate,
     prove,
     replay,
@@ -33,8 +31,6 @@ from dscheck.models.services.bulkhead import Bulkhead
 from dscheck.models.services.saga import Saga, Trip
 from dscheck.models.transactions.isolation import Isolation
 from dscheck.models.transactions.truetime_commit_wait import TruetimeCommitWait
-from dscheck.sweep.runner import LocalRunner
-from support.command import dscheck
 
 SMALL_RAFT = {"nodes": 2, "terms": 1, "crashes": 0}
 
@@ -66,12 +62,6 @@ def test_an_inherited_property_counts_unless_it_is_removed(engine):
     assert explore(Unbounded, engine=engine, losses=0, duplicates=0).verdict is Verdict.HOLDS
 
 
-
-
-
-
-
-
 @pytest.mark.slow
 def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_changed():
     class Removed(ThreePhaseCommit):
@@ -84,8 +74,6 @@ def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_chang
     for model in (Removed, WithoutParameter):
         result = explore(model, participants=2)
         assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["non_blocking"])
-
-
 
 
 @pytest.mark.slow
@@ -102,10 +90,6 @@ def test_a_proof_fails_for_an_inherited_property():
     assert (proof.verdict, proof.finding.name) == (Verdict.VIOLATED, "within_size")
 
 
-
-
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("separate", [False, True])
 def test_a_log_may_violate_an_inherited_property(separate, tmp_path):
@@ -113,8 +97,6 @@ def test_a_log_may_violate_an_inherited_property(separate, tmp_path):
     log.write_text(json.dumps(explore(KeepsAll(**params)).to_json()))
     assert follow(KeepsAll(**params), log, separate=separate).verdict is Verdict.VIOLATED
     assert follow(Unbounded(**params), log, separate=separate).verdict is Verdict.HOLDS
-
-
 
 
 @pytest.mark.slow
@@ -167,8 +149,6 @@ def test_a_violation_in_a_corrected_model_names_the_former_revision():
 
     assert explore(ShortWait).notes[-1].endswith("base it on dscheck.models.at_revision(..., 1)")
     assert explore(at_revision(ShortWait, 1))
-
-
 
 
 @pytest.mark.slow
@@ -332,8 +312,6 @@ def test_a_new_property_does_not_call_a_subclass_s_own_helper():
 
     assert Mine().precedes(1, 2, 3) is False
     assert "serializable" not in [one.name for one in Mine().declared("always")]
-
-
 
 
 def test_new_budgets_and_actions_can_be_replaced():

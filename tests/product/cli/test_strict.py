@@ -1,4 +1,4 @@
-"""`--strict`, `--accept` and `--allow-vacuous` in every command and Python entry point that can say "holds"."""
+"""`--strict`, `--accept` and `--allow-vacuous` in every command and Python entry point."""
 
 from __future__ import annotations
 
@@ -228,7 +228,7 @@ class Cell:
     value = 0
 
     def fail(self) -> None:
-        raise ValueError
+        self.value = int("none")
 
     def put(self, number: int) -> None:
         self.value = number

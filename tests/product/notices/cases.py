@@ -202,17 +202,26 @@ CASES = [
     Case("mutate models.py:Endless --only require --workers 1", 3, {"undecided": "the mutant at models.py"}),
     Case("follow models.py:Bit more.jsonl --strict", 3, _QUOTED),
     Case("follow models.py:Bit flips.jsonl more.jsonl --separate --strict", 3, _QUOTED),
-    Case("follow models.py:Bit flips.jsonl empty.jsonl --separate", 3, {"undecided": "empty.jsonl"}),
-    Case("conform models.py:Bit --steps 0 -- PYTHON -S adapter.py", 3, {"doubt": "no step", "undecided": ""}),
+    Case(
+        "follow models.py:Bit flips.jsonl empty.jsonl --separate",
+        3,
+        {"undecided": "empty.jsonl"},
+        accepted_code=3,
+    ),
+    Case("conform models.py:Bit --depth 0 -- PYTHON -S adapter.py", 3, {"doubt": "no step", "undecided": ""}),
     Case("verify unread.csv", 3, {"doubt": "nothing was tested", "undecided": "unread.csv"}),
-    Case("verify unread.csv --disk parts", 3, {"doubt": "nothing was tested"}),
-    Case("record system.py --for 0.2 --clients 2 --into run --force", 3, _QUOTED),
+    Case(
+        "verify u.jsonl --disk parts", 3, {"doubt": "nothing was tested"}, before="convert unread.csv u.jsonl"
+    ),
+    Case("record system.py --workload system.py:Adds --for 0.2 --clients 2 --into run", 3, _QUOTED),
     Case("matrix sqlite --isolation deferred --times 1", 3, {"doubt": MARKUP, "undecided": "G0, G1a"}),
     Case(
         f"{_CRASH} --check true -- sort -o list.txt list.txt",
         3,
         {"doubt": "the check passes even", "undecided": "sort is undecided"},
     ),
-    Case(f"simulate echo {_ECHO} --fault disk-error {_RUN_NODE}", 3, {"doubt": "disk-error", "undecided": ""}),
+    Case(
+        f"simulate echo {_ECHO} --fault disk-error {_RUN_NODE}", 3, {"doubt": "disk-error", "undecided": ""}
+    ),
     Case(f"simulate echo {_ECHO} --max-messages 3 {_RUN_NODE}", 3, {"undecided": "run 0"}, accepted_code=3),
 ]

@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
-from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -43,8 +40,6 @@ def test_it_has_the_whole_trace():
     assert (result.verdict, len(result.trace.steps)) == (Verdict.VIOLATED, 5)
 
 
-
-
 def test_one_that_was_not_confirmed_in_time_is_undecided(monkeypatch: pytest.MonkeyPatch):
     def interrupt(*_arguments: object) -> bool:
         raise KeyboardInterrupt
@@ -64,8 +59,6 @@ def test_it_fails_its_property_and_can_be_replayed():
     assert len(entry["codeFlows"][0]["threadFlows"][0]["locations"]) == 8
     replayed = dscheck("replay", "out.json")
     assert (replayed.exit_code, "few_retries still fails" in replayed.output) == (1, True)
-
-
 
 
 @pytest.mark.slow
@@ -92,8 +85,6 @@ def test_mutate_applies_it_to_the_original():
 @pytest.mark.exhaustive
 def test_sweep_has_it():
     assert dscheck("sweep", *LATE).exit_code == 1
-
-
 
 
 @pytest.mark.slow

@@ -19,7 +19,6 @@ from dscheck.cli.output.formats import Outputs
 from dscheck.common.account import Account
 from dscheck.common.notices import Notice
 from dscheck.common.outcome import CheckFailed, Outcome
-from dscheck.consistency.verification import Verification
 from dscheck.recording.matrix.cells import list_notices, sum_accounts
 from dscheck.recording.matrix.schedules import Schedule
 from dscheck.recording.matrix.table import Table
@@ -120,8 +119,6 @@ def run_with_all_outputs(
             for text in list_required(notice, is_report=name in REPORTS):
                 assert squeeze(text) in squeeze(output), f"{name} lacks {notice}:\n{output}"
     return notices, completed.stdout
-
-
 
 
 def split(line: str) -> list[str]:

@@ -95,7 +95,8 @@ _REPORTS: Final = {
         "json": rb"\[\s*" + _json(MATRIX) + b"|" + _MATRIX_WITHOUT_SCHEMA,
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
     },
-    "mutate": {"json": _json(MUTATION), "html": _page(b".survived {")},
+    # If the unchanged model does not hold, the page is that of its search.
+    "mutate": {"json": _json(MUTATION), "html": _page(b".survived {") + b"|" + _TRACES["html"]},
     "prove": {"json": _json(PROOF), "html": _TRACES["html"], "certificate": rb"; A proof by dscheck\. "},
     "record": {"json": _json(SIMULATION) + b"|" + _json(VERIFICATION), "junit": _JUNIT},
     "replay": {**_TRACES, "html": _TRACES["html"] + b"|" + _SIMULATION_PAGE},
