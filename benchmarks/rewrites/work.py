@@ -32,7 +32,7 @@ class Work:
     reads: int = 0
     """The observations of the tracked runs."""
     audits: int = 0
-    """All other runs in CPython, which are mostly those of audits and warnings."""
+    """All other runs in CPython, which are mostly those of audits and lints."""
 
     @property
     def cost(self) -> int:

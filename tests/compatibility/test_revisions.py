@@ -50,8 +50,7 @@ def test_an_old_checkpoint_resumes_against_the_model_as_it_was(tmp_path):
         resumed = explore("idempotent_receiver", checkpoint=folder)
         assert (resumed.verdict, resumed.states, resumed.origin.revision) == (Verdict.HOLDS, 44, 1)
         assert [omission.what for omission in resumed.account.left_out] == ["within_window"]
-        [note] = [text for text in resumed.account.assumptions if text.startswith(NOTE)]
-        assert "start again with another checkpoint folder" in note
+        assert any(text.startswith(NOTE) for text in resumed.account.assumptions)
     assert json.loads((folder / "search.json").read_bytes())["schema"] == "dscheck.checkpoint/2"
 
 

@@ -12,7 +12,6 @@ from dscheck import (
     budget,
     durable,
     each,
-    eventually,
     explore,
     follow,
     mutate,
@@ -24,7 +23,7 @@ from dscheck import (
 )
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.models import at_revision
-from dscheck.models.commit.three_phase_commit import Participant, ThreePhaseCommit
+from dscheck.models.commit.three_phase_commit import ThreePhaseCommit
 from dscheck.models.consensus.raft import Raft, Server
 from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver, Number, Receiver, Sender
 from dscheck.models.services.bulkhead import Bulkhead
@@ -63,17 +62,15 @@ def test_an_inherited_property_counts_unless_it_is_removed(engine):
 
 
 @pytest.mark.slow
-def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_changed():
+def test_an_inherited_property_must_be_removed_with_what_it_calls():
     class Removed(ThreePhaseCommit):
         nobody_waits = None
 
-    class WithoutParameter(ThreePhaseCommit):
-        def nobody_waits(self) -> bool:
-            return True
+    class BothRemoved(Removed):
+        non_blocking = None
 
-    for model in (Removed, WithoutParameter):
-        result = explore(model, participants=2)
-        assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["non_blocking"])
+    assert explore(Removed, participants=2).verdict is Verdict.INVALID
+    assert explore(BothRemoved, participants=2).verdict is Verdict.HOLDS
 
 
 @pytest.mark.slow
@@ -130,15 +127,10 @@ class AbortsAfterCommit(Saga):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("redefined", [None, "sometimes", "always"])
-def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(redefined):
-    original = explore(at_revision(Saga, 1), services=1).properties
-    members = {one.name: getattr(Saga, one.name) if one.kind == "always" else None for one in original}
-    kept = {one.name: members[one.name] for one in original if one.kind == redefined}
-    result = explore(type("Same", (AbortsAfterCommit,), kept), services=1)
+def test_the_violation_of_an_added_property_says_how_to_remove_it():
+    result = explore(AbortsAfterCommit, services=1)
     assert result.finding.name == "outcome_is_final"
     assert "outcome_is_final = None" in result.notes[-1]
-    assert explore(type("Weaker", (AbortsAfterCommit,), dict.fromkeys(members)), services=1)
 
 
 @pytest.mark.slow
@@ -327,29 +319,6 @@ def test_new_budgets_and_actions_can_be_replaced():
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 2)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("name", "names"),
-    [
-        ("three_phase_commit", "non_blocking"),
-        ("circuit_breaker", "opens_at_the_threshold, outcomes_count"),
-        ("table_format_commit", "outcome_is_final, terminates"),
-    ],
-)
-def test_new_properties_do_not_prevent_symmetry_reduction(name, names):
-    result = explore(name, symmetry="on")
-    assert (result.verdict, result.symmetry is not None) == (Verdict.HOLDS, True)
-    assert f"{names} (not with symmetry reduction)" in str(result)
-    assert not explore(name).account.left_out
-
-
-@pytest.mark.slow
-def test_symmetry_reduction_does_not_leave_out_a_subclass_s_own_property():
-    class Own(ThreePhaseCommit):
-        @eventually
-        def non_blocking(self, p: Participant) -> bool:
-            return False
-
-    assert explore(Own).verdict is Verdict.VIOLATED
+def test_symmetry_reduction_leaves_out_no_property():
     with pytest.raises(NotSymmetric, match="non_blocking"):
-        explore(Own, symmetry="on")
+        explore("three_phase_commit", symmetry="on")

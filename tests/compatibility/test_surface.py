@@ -1,7 +1,8 @@
-"""Nothing that a release offered goes missing.  The lists in `releases/` are written by `snapshot.py`."""
+"""Nothing that a release offered goes missing by accident. `snapshot.py` writes the lists in `releases/`."""
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -37,6 +38,17 @@ EXEMPT = {
         "dscheck.histories.formats.columns.mapping:Roles.told(",
     )
 }
+REMOVED_MEMBERS = (
+    *("warning", "warnings", "import_warnings", "mistakes", "with_warnings_accounted", "revision_note"),
+    *("beyond_depth", "failed_advisory", "untested_durable", "request->omission", "request->selected"),
+    "MutationReport.strict",
+)
+CHANGED_SIGNATURES = ("MutationReport", "Proof", "Result", "Validation", "of_vacuity", "simplification")
+REMOVED = re.compile(rf"[:.>](({'|'.join(REMOVED_MEMBERS)})($|\(|->)|({'|'.join(CHANGED_SIGNATURES)})\()")
+REMOVED_FIELDS = re.compile(r": warnings$|\bbeyond_depth\b|\.request(: |\.)omission\b")
+"""These went on purpose, and CHANGELOG.md has the steps for upgrading."""
+WITHOUT_SAMPLE = "simulation.failure.verification.notices:"
+"""The violation of the sample has no notices, so their fields do not appear there."""
 BEFORE_RENAMES = ("2658974", "998f328", "f25ede26")
 """The catalogue of every later release has its names unchanged, since they appear in output."""
 
@@ -49,7 +61,7 @@ def listed(release: Path, name: str) -> list[str]:
 
 def broken(release: Path) -> dict[str, str]:
     entries = (one for one in listed(release, "python") if not one.startswith(EXEMPT.get(release.name, ())))
-    return {entry: why for entry in entries if (why := problem(entry))}
+    return {entry: why for entry in entries if not REMOVED.search(entry) and (why := problem(entry))}
 
 
 def resolve_former_name(entry: str) -> str:
@@ -109,7 +121,8 @@ def test_no_json_field_is_missing(kind, request):
     lines = (line for release in RELEASES for line in listed(release, "json"))
     expected = ungrouped(line for line in lines if line.startswith((f"{kind}.", f"{kind}:")))
     assert expected
-    assert expected - written_today(kind) == set()
+    lost = (one for one in expected - written_today(kind) if not one.startswith(WITHOUT_SAMPLE))
+    assert [one for one in lost if not REMOVED_FIELDS.search(one)] == []
 
 
 @pytest.mark.slow

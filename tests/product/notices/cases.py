@@ -62,6 +62,10 @@ class Idle(Bit):
     def reset(self):
         require(self.value > 1)
 
+class Still(Bit):
+    def flip(self):
+        require(self.value > 1)
+
 class Vacuous(Bit):
     def is_bit(self):
         return True
@@ -100,15 +104,14 @@ from dscheck.recording import Workload
 from dscheck.recording.systems.databases.sqlite import Sqlite
 
 class Mine(Sqlite):
-    def add(self, connection):
-        return 1
+    pass
 
-class Adds(Workload):
+class Selects(Workload):
     def act(self, client):
-        number = client.run("add")
-        assert number == 1
-        if number > 1:
-            assert number == 2, {MARKUP!r}
+        rows = client.run("SELECT 1")
+        assert len(rows) == 1
+        if not rows:
+            assert rows == {MARKUP!r}
 """
 _ADAPTER = """\
 import json, sys
@@ -208,12 +211,12 @@ CASES = [
         {"undecided": "empty.jsonl"},
         accepted_code=3,
     ),
-    Case("conform models.py:Bit --depth 0 -- PYTHON -S adapter.py", 3, {"doubt": "no step", "undecided": ""}),
+    Case("conform models.py:Still -- PYTHON -S adapter.py", 3, {"doubt": "no step", "undecided": ""}),
     Case("verify unread.csv", 3, {"doubt": "nothing was tested", "undecided": "unread.csv"}),
     Case(
         "verify u.jsonl --disk parts", 3, {"doubt": "nothing was tested"}, before="convert unread.csv u.jsonl"
     ),
-    Case("record system.py --workload system.py:Adds --for 0.2 --clients 2 --into run", 3, _QUOTED),
+    Case("record system.py --workload system.py:Selects --for 0.2 --clients 2 --into run", 3, _QUOTED),
     Case("matrix sqlite --isolation deferred --times 1", 3, {"doubt": MARKUP, "undecided": "G0, G1a"}),
     Case(
         f"{_CRASH} --check true -- sort -o list.txt list.txt",

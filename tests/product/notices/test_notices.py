@@ -126,7 +126,8 @@ def split(line: str) -> list[str]:
 
 
 def squeeze(text: str) -> str:
-    return " ".join(text.split())
+    """A page shows a text in backquotes as code."""
+    return " ".join(text.replace("`", "").split())
 
 
 def list_output_options(command: str) -> set[str]:
