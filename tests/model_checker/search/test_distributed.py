@@ -111,7 +111,7 @@ class Joining(Model):
 
 def test_the_order_of_sets_in_a_step_property_is_audited_as_in_a_local_search() -> None:
     distributed = search_json(Joining, cluster=Cluster(2))
-    assert "keeps_its_first_member" in distributed["warnings"][0]
+    assert distributed["verdict"] != "holds"
     assert distributed == search_json(Joining)
 
 

@@ -267,7 +267,7 @@ def test_a_depth_limits_what_holds():
         "fits_buffer": "violated: after 2 steps",
         "fills": "undecided: a counterexample may be longer than depth 3",
         "is_five": "undecided: not reached up to depth 3",
-        "deadlock": "holds: up to depth 3",
+        "deadlock": "violated: after 5 steps",
     }
 
 

@@ -157,7 +157,10 @@ class KeepGoing:
     def _decide(self, name: str, kind: str) -> tuple[Verdict, str]:
         """Return the verdict on a property that has not failed, with its scope or reason."""
         for result in reversed(self._results):
-            if goal := next((goal for goal in result.goals if goal.reached and goal.name == name), None):
+            goal = next((goal for goal in result.goals if goal.reached and goal.name == name), None)
+            # The verdict up to a depth rests on the states within it.
+            is_of_walks = result.auto_walks is not None and result.auto_walks.has_found_trace
+            if goal and not (self._request.depth is not None and (goal.is_only_walked or is_of_walks)):
                 return _conclude(result, f"reached{goal.describe_way()}")
         last = self._results[-1]
         if reason := self._explain_unfinished() or _explain_open(last, name, kind):
@@ -229,7 +232,7 @@ def _explain_open(result: Result, name: str, kind: str) -> str:
     """Return why a finished search without a violation has not decided a property; empty if it has."""
     if kind == DEADLOCK:
         return ""
-    if name in result.unreached:
+    if name in result.unreached_by_search:
         return f"not reached{format_range(result)}"
     if name in result.undecided:
         return result.undecided[name]

@@ -15,6 +15,7 @@ from dscheck.checker.notation.properties import LEMMAS, LIVENESS, SAFETY, TEMPOR
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.search.counterexample import plain_counterexamples
 from dscheck.checker.search.exploration import Exploration
+from dscheck.checker.search.reports.caveats import find_property_doubts
 from dscheck.checker.search.request import Request, build_request
 from dscheck.checker.stepping.statuses import find_waiting_trigger
 from dscheck.checker.traces.from_engine import build_trace
@@ -181,8 +182,11 @@ class Searcher:
             extent = f"within {plural(depth, 'step')} from here ({states})" if depth >= 0 else "so far"
             sentence = f"Undecided: {subject[0].lower()}{subject[1:]} {extent}, and then "
             sentence += _STOP_REASONS[result.stop]
-        # A reason why liveness is undecided is among both the notes and the doubts.
-        doubts = [doubt for doubt in result.account.untested if doubt.reason not in result.undecided.values()]
+        # What a search from the middle of a run has not exercised says little about the model.
+        doubts = [
+            *result.audit_account.untested,
+            *(one for one in find_property_doubts(result) if one.is_vacuity),
+        ]
         notes += (doubt.reason for doubt in doubts)
         notes += (f"assumed: {assumption}" for assumption in result.account.assumptions)
         return Lookahead(False, sentence, result.stop, result.states, result.transitions or 0, tuple(notes))

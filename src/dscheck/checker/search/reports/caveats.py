@@ -23,8 +23,8 @@ _BOUND_REMEDY: Final = (
 
 
 def find_coverage_doubts(result: SearchOutcome) -> Iterator[Doubt]:
-    """A violation is real however little else was tested, so it has none."""
-    if result.finding is not None or not _may_pass(result):
+    """A violation is real however little else was tested, so it has none. Nor has an empty search."""
+    if result.finding is not None or not _may_pass(result) or not result.states:
         return
     if checks_nothing(result):
         remedy = "mark one with @always, @sometimes or @eventually"
