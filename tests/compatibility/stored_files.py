@@ -129,6 +129,7 @@ def write(folder: Path) -> None:
     for file in (*folder.rglob("*.json"), *folder.rglob("*.html")):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
         text = text.replace(sys.prefix, "venv").replace(sys.base_prefix, "/usr")
+        text = text.replace(str(Path(sys.base_prefix).resolve()), "/usr")
         text = re.sub(r'("/etc/\w+": "[^"]*?\\n)[^"]*', r"\1", text)  # one line of a table, such as the users
         text = re.sub(r"/\S*…\S*/(?=lamp_adapter)", "", text)  # a long command is shortened
         text = text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), ".")
