@@ -242,10 +242,8 @@ def _check_cells(
         Doubt(loss.sentence, _EXPLAIN_VALUE, name="unexplained-final-read")
         for loss in by_cause[Cause.UNKNOWN][:1]
     )
-    doubts, excused = (
-        [*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained],
-        [*found.excused],
-    )
+    doubts = [*_doubt_unread(list(finder.iter_unread())), *found.doubts, *unexplained]
+    excused = list(found.excused)
     if (permitted := by_cause[Cause.PERMITTED]) and is_level_chosen:
         excused.append(
             Omission(
