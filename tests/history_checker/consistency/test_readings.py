@@ -58,7 +58,7 @@ def test_two_guesses_may_explain_violations_only_together():
 def test_only_the_doubt_whose_reading_disagrees_remains():
     history = stale_reads()
     for name, result in (("harmless", 2), ("harmful", 1)):
-        doubt = Omission(name, 1, "ambiguous", may_hide_violation=True)
+        doubt = Omission(name, 1, "ambiguous", may_hide_violation=True, name=name)
         results = np.where(history.calls("read"), result, history.result)
         history = with_doubts(history, [doubt], partial(replace, result=results))
     assert [doubt.reason for doubt in verify(history).account.doubts] == [
@@ -68,7 +68,7 @@ def test_only_the_doubt_whose_reading_disagrees_remains():
 
 def test_the_former_fields_are_views_of_the_alternatives():
     history = stale_reads("x")
-    doubt = Omission("a guess", 1, "ambiguous", may_hide_violation=True)
+    doubt = Omission("a guess", 1, "ambiguous", may_hide_violation=True, name="guess")
     history = with_doubts(replace(history, alternatives=(forgetting(history, 2),)), [doubt], lambda one: one)
     assert history.other_readings.omissions == (doubt,)
     assert history.suspects[0].reading().outcome[2] != history.outcome[2]

@@ -77,7 +77,7 @@ TIMES = Feature(
     lambda history: replace(history, invoke_time=np.array([10, 30]), return_time=np.array([20, 40])),
     lambda history: [column(name).get(history) for name in ("invoke_time", "return_time")],
 )
-DOUBT = Omission("1 row", 1, "it is damaged", may_hide_violation=True)
+DOUBT = Omission("1 row", 1, "it is damaged", may_hide_violation=True, name="damaged-rows")
 FAILED_UPDATE = Alternative("the unused column x", change=partial(fail_operations, np.array([True, False])))
 EXPIRING = WatchedCall((0, Option("ttl", 5)))
 

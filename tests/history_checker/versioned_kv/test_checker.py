@@ -73,7 +73,11 @@ def test_a_malformed_call_is_refused_at_its_line(check, call, message):
 @pytest.mark.parametrize("last", [("put", "a", 2, None), ("get", "b", None, None), ("watch", "a", None, [])])
 def test_a_history_that_observes_no_write_is_undecided(check, last):
     assert check(("put", "a", 1, None), last).verdict is Verdict.UNDECIDED
-    assert check(("put", "a", 1, None), last, ("get", "a", None, {"exists": True})).verdict is Verdict.HOLDS
+    observed = check(("put", "a", 1, None), last, ("get", "a", None, {"exists": True}))
+    assert [doubt.name for doubt in observed.account.doubts] == (
+        ["idle-watches"] if last[0] == "watch" else []
+    )
+    assert bool(observed) is (last[0] != "watch")
 
 
 def test_session_guarantees_are_refused(check):
