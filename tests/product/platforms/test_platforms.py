@@ -33,7 +33,7 @@ PORTABLE = [
     (f"step {LAMP}", 0, "status 200"),
     (f"graph {LAMP} --dot -", 0, "digraph"),
     (f"sweep {LAMP}", 0, "holds"),
-    (f"prove {LAMP}", 0, "Lamp"),
+    (f"prove {LAMP} --most 3", 0, "Lamp"),
     (f"mutate {LAMP} --workers 2", 1, "2 caught"),
     (f"follow {LAMP} lamp.jsonl", 0, "Lamp"),
     (f"conform {LAMP} --itf runs", 0, "runs"),
@@ -53,9 +53,9 @@ NOT_ON_WINDOWS = [
     ("record ./register_system.py --simulate", 4, "the supervisor needs Linux"),
     ("crash --folder . --check true -- true", 4, "the supervisor needs Linux"),
     ("matrix sqlite --times 1 --isolation deferred", 0, "SQLite"),
-    ("simulate echo --nodes 1 --runs 1 --for 1 --rate 20 -- sh ./echo_node.sh", 1, "real time"),
+    ("simulate echo --nodes 1 --runs 1 --for 1 --rate 20 --real-time -- sh ./echo_node.sh", 1, "real time"),
     ("replay {stored}/run", 3, "recorded: "),
-    ("replay {stored}/simulated -- sh ./echo_node.sh", 1, "real time"),
+    ("replay {stored}/simulated -- sh ./echo_node.sh", 4, "cannot simulate time"),
 ]
 ENDLESS = """
 from dscheck import Model, action, var
@@ -135,7 +135,7 @@ def test_a_command_works_or_refuses_in_one_line(platform, worker, case, tmp_path
     assert code == expected_code, output
     assert expected_text in output
     if code == 4:
-        assert len(output.splitlines()) == 1, output
+        assert sum(not line.startswith("running: ") for line in output.splitlines()) == 1, output
 
 
 def test_every_command_has_a_case():
