@@ -166,7 +166,8 @@ def test_every_field_is_classified() -> None:
     tested = {name for feature in FEATURES.values() for name in feature.add(build_queue()).hints}
     tested.add("from_jepsen")  # in workloads/test_catalogue.py
     tested.add("from_lincheck")  # in test_lincheck.py
-    assert set(_HINTS) - tested == {"notes", "account", "suspects", "readings", "settled_by"}
+    assert set(_HINTS) - tested == {"notes", "account", "suspects", "readings", "settled_by", "warnings"}
+    assert tested <= set(_HINTS), "the reader would refuse these hints, or list them as unused"
 
 
 @pytest.mark.slow

@@ -78,6 +78,7 @@ _HINTS: Final = (
     "total",
     "negative_balances",
     "partial",
+    "incomplete",
     "notes",
     "account",
     ALTERNATIVES_HINT,
