@@ -147,7 +147,7 @@ def test_a_safety_formula_holds_up_to_a_depth_or_within_a_bound():
 @pytest.mark.slow
 def test_a_depth_decides_neither_liveness_nor_a_premise_that_was_never_met():
     for formula in (decision_stays, lambda m: always(lambda: m.term >= 0) & eventually(lambda: m.decided)):
-        assert explore(claiming(formula, Terms), depth=0).verdict is Verdict.UNDECIDED
+        assert explore(claiming(formula, Terms), depth=0, auto_walks=False).verdict is Verdict.UNDECIDED
 
 
 def late(m):

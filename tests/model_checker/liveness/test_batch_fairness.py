@@ -9,6 +9,7 @@ import pytest
 from dscheck import Message, Model, Node, Verdict, action, eventually, explore, receive, require, var
 from model_checker.differential.agreement import check_trace
 from model_checker.oracle.liveness import build_graph, verdict
+from support.doubts import decide_without_coverage
 
 pytestmark = pytest.mark.slow
 
@@ -68,7 +69,7 @@ def test_each_message_is_as_fair_as_its_handler(network, fair, naps, engine):
     model = create_variant(network, fair, naps)
     result = explore(model, engine=engine, audit="all")
     arrives = fair == "strong" or (fair and not naps)
-    assert result.verdict is (Verdict.HOLDS if arrives else Verdict.VIOLATED)
+    assert decide_without_coverage(result) is (Verdict.HOLDS if arrives else Verdict.VIOLATED)
     instance = model()
     assert result.verdict is verdict(build_graph(instance, None), instance, *instance.declared("eventually"))
     if not arrives:

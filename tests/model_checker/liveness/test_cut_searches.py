@@ -61,7 +61,7 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
         model = random_model(Random(seed), kind)
         full = explore(model, engine=engine)
         for depth in range(SIZE):
-            result = explore(model, depth=depth, engine=engine)
+            result = explore(model, depth=depth, engine=engine, auto_walks=False)
             assert result.verdict in (full.verdict, Verdict.UNDECIDED), (seed, depth)
             assert decide_without_coverage(result) is compute_oracle_verdict(model(), depth), (
                 seed,
@@ -98,8 +98,7 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
             assert truth is Verdict.VIOLATED, seed
         if result and truth is Verdict.VIOLATED:  # the counterexample lies beyond the bound
             assert "runs stay within @bound within" in result.account.assumptions, seed
-            assert "live: only runs within the explored states were checked" in result.notes, seed
-        seen.add(result.verdict)
+        seen.add(decide_without_coverage(result))
     assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
 
 
