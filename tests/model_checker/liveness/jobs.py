@@ -16,6 +16,8 @@ class Job(Node):
 class Jobs(Model):
     """Jobs may start, and then finish. The second one can be cancelled and started again forever."""
 
+    accepted_doubts = ("unused-method:all_done",)  # only the formulas in other files call it
+
     def setup(self) -> None:
         self.first, self.second = self.make(Job, 2, "j")
 

@@ -103,8 +103,8 @@ def test_an_incomplete_search_leaves_it_unchecked():
 
 
 @pytest.mark.slow
-def test_a_depth_leaves_it_out():
-    assert "finishes" in left_out(explore(Fixed(), depth=1))
+def test_a_depth_leaves_it_in_doubt():
+    assert "cannot decide finishes" in explore(Fixed(), depth=1).sentence()
     assert explore(Fixed(), depth=1, properties=["finishes"]).verdict is Verdict.UNDECIDED
     assert explore(Broken(), depth=3).verdict is Verdict.VIOLATED
 
@@ -132,10 +132,10 @@ def test_symmetry_reduction_refuses_a_formula():
 
 
 @pytest.mark.slow
-def test_prove_and_follow_leave_it_out():
+def test_prove_searches_it_and_follow_leaves_it_out():
     with pytest.raises(DscheckError, match="finishes is marked @temporal"):
         prove(Broken(), properties=["finishes"])
-    assert "finishes" in left_out(prove(Broken()))
+    assert prove(Broken()).finding.name == "finishes"
     log = [{"action": "start", "j": "j2"}]
     assert "finishes" in left_out(follow(Broken(), log))
     with pytest.raises(DscheckError, match="finishes"):

@@ -217,7 +217,7 @@ def test_a_computed_result_needs_no_asserts(write):
 def test_a_proof_agrees(write, form, options):
     pytest.importorskip("z3")
     file = write(*ACCEPTED[form])
-    assert dscheck("prove", file, *options).exit_code == 0
+    assert dscheck("prove", file, "--limit", "2", *options).exit_code == 0
     assert dscheck("prove", file, "--limit", "3", *options).exit_code == 1
 
 

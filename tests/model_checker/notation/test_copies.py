@@ -27,7 +27,7 @@ from dscheck import (
     require,
     var,
 )
-from support.doubts import list_doubts
+from support.doubts import decide_without_coverage, list_doubts
 
 
 class Server(Node):
@@ -158,7 +158,7 @@ def run(check: Callable[[Any, Server], object], direct: Any) -> Any:
 )
 def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None:
     result = run(check, direct)
-    assert result.verdict is Verdict.HOLDS, result
+    assert (result.stop, result.finding) == ("exhausted", None), result
 
 
 @pytest.mark.slow
@@ -176,11 +176,11 @@ def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None
         (lambda s: s.send(s, Hello(about=deepcopy(s))), "Hello"),
     ],
 )
-def test_a_stored_copy_gives_a_warning(store: Any, name: str, passes: bool, direct: str) -> None:
+def test_a_stored_copy_is_a_doubt(store: Any, name: str, passes: bool, direct: str) -> None:
     result = run(lambda _, s: store(s) or passes, direct)
-    assert result.verdict is (Verdict.HOLDS if passes else Verdict.VIOLATED)
-    [warning] = [warning for warning in list_doubts(result) if "copy" in warning]
-    assert warning.startswith(f"a copy of a node is stored in {name},")
+    assert result.verdict is (Verdict.UNDECIDED if passes else Verdict.VIOLATED)
+    [text] = [text for text in (list_doubts(result) if passes else result.notes) if "copy" in text]
+    assert text.startswith(f"a copy of a node is stored in {name},")
 
 
 class ReadsStoredCopy(Cluster):
@@ -221,7 +221,7 @@ def test_a_read_through_a_stored_copy_is_refused(model: type[Model], read: str) 
         explore(model())
 
 
-def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
+def test_a_copy_that_is_not_stored_is_no_doubt() -> None:
     def check(_: Cluster, s: Server) -> bool:
         old = deepcopy(s)
         change(s)
@@ -230,7 +230,7 @@ def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
         return old in s.votes and old in s.log and s.log == [old]
 
     result = run(check, "off")
-    assert (result.verdict, list_doubts(result)) == (Verdict.HOLDS, ())
+    assert decide_without_coverage(result) is Verdict.HOLDS
 
 
 def a_copy_is_only_a_name(_: Cluster, s: Server) -> bool:
