@@ -7,6 +7,7 @@ from dscheck.checker.rules import system
 from dscheck.checker.rules.audits import dict_order
 from model_checker.plain_python.comparison import Comparison, load_model
 from model_checker.plain_python.order_generator import ROUTES, generate_ordered, write_model
+from support.doubts import decide_without_coverage
 
 UNOBSERVED = [
     "return sum(d.values())",
@@ -84,7 +85,7 @@ def assert_violation_is_found(program, mode="default"):
 def test_an_order_that_no_code_observes_needs_no_audit(body):
     with load_model(write_model(body).source) as cls:
         result = explore(cls())
-    assert (result.verdict, result.account.left_out) == (Verdict.HOLDS, ())
+    assert (decide_without_coverage(result), result.account.left_out) == (Verdict.HOLDS, ())
     assert "the search with ordered keys" not in result.audit_seconds
 
 
