@@ -31,7 +31,9 @@ def compare(
     liveness = set() if expected.findings else liveness_verdicts(model, depth, expected)
     for mode in direct:
         fresh = type(model)(**model.params)
-        result = explore(fresh, depth=depth, deadlock=deadlock, workers=1, audit="all", direct=mode)
+        result = explore(
+            fresh, depth=depth, auto_walks=False, deadlock=deadlock, workers=1, audit="all", direct=mode
+        )
         if expected.findings:
             check_finding(expected, result)
             check_trace(fresh, result)

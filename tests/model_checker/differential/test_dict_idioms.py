@@ -205,7 +205,7 @@ def test_a_direct_run_leaves_nothing_for_the_next(program):
     def list_states(direct):
         model = build_branching_model(list(map(compile_step, program)))
         try:
-            result = explore(model, direct=direct, depth=2, audit="none", workers=1)
+            result = explore(model, direct=direct, depth=2, auto_walks=False, audit="none", workers=1)
         except DscheckError as error:
             return str(error)
         states = [variables for _, variables in result.to_networkx().nodes.data("variables")]

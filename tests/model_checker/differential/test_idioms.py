@@ -174,7 +174,9 @@ def compare_steps(system: System, steps: list[Any]) -> None:
 def summarize(model: Model, direct: Direct) -> object:
     """Return the counts and all values of a short search, its finding, or its ModelError."""
     try:
-        result = explore(model, depth=2, coverage=True, audit="none", workers=1, direct=direct)
+        result = explore(
+            model, depth=2, auto_walks=False, coverage=True, audit="none", workers=1, direct=direct
+        )
     except ModelError as refused:
         return str(refused)
     assert result.coverage is not None

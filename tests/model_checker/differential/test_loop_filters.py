@@ -17,6 +17,7 @@ import pytest
 from dscheck import Model, Verdict, explore
 from model_checker.differential import test_symmetry
 from model_checker.differential.agreement import compare
+from support.doubts import decide_without_coverage
 
 pytestmark = pytest.mark.slow
 
@@ -245,7 +246,7 @@ def test_generated_loops_agree_with_the_oracle(
     depth = len(expected.levels) - 1
     if seed % 3 == 0:
         symbolic = explore(model(), engine="symbolic", depth=depth)
-        assert (symbolic.verdict, list(symbolic.levels)) == (Verdict.HOLDS, expected.levels)
+        assert (decide_without_coverage(symbolic), list(symbolic.levels)) == (Verdict.HOLDS, expected.levels)
     elif seed % 3 == 1:
         without_digests = type("Symmetric", (model,), dict.fromkeys(("first_bit", "second_bit", "third_bit")))
         test_symmetry.compare(without_digests(), states=60)

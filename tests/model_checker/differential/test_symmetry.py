@@ -30,11 +30,11 @@ def compare(model: Model, *, states: int, deadlock: bool | None = None) -> Resul
     full, depth = explore(model, states=states, symmetry="off", **options), None
     if full.stop == "states":
         depth = full.depth
-        full = explore(model, depth=depth, symmetry="off", **options)
+        full = explore(model, depth=depth, auto_walks=False, symmetry="off", **options)
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(symmetry, "AUTO_THRESHOLD_STATES", 1)
         patched.setattr(symmetry, "MIN_PERMUTATIONS", 2)
-        reduced = explore(model, depth=depth, **options)
+        reduced = explore(model, depth=depth, auto_walks=False, **options)
     assert reduced.verdict is full.verdict
     if full.trace is None:
         assert summarise(reduced) == summarise(full)

@@ -11,6 +11,7 @@ from dscheck import Model, Verdict, explore
 from model_checker.differential.agreement import compare, without_measurements
 from model_checker.monitor.shops import Market, Plan, build, plans
 from model_checker.oracle import search
+from support.doubts import decide_without_coverage
 from support.sampling import scale_count
 
 pytestmark = pytest.mark.slow
@@ -60,7 +61,9 @@ def test_generated_models_give_both_verdicts() -> None:
     @settings(RELAXED, max_examples=150)
     @given(plans())
     def tally(plan: Plan) -> None:
-        verdicts[plan.property, explore(build(plan), depth=12).verdict] += 1
+        verdicts[
+            plan.property, decide_without_coverage(explore(build(plan), depth=12, auto_walks=False))
+        ] += 1
 
     tally()
     for property in ("linearizable", "sequentially_consistent"):

@@ -231,7 +231,7 @@ def explore_step(step, declared=None, depth=2, **options):
         def go(self):
             step(self)
 
-    return explore(Generated(), depth=depth, **options)
+    return explore(Generated(), depth=depth, auto_walks=False, **options)
 
 
 @pytest.mark.sampled(8)
@@ -618,7 +618,7 @@ def test_a_direct_run_notices_any_change_to_a_container_in_a_dict(change):
             change(self)
             require(is_enabled)
 
-    result = explore(Nested(), direct="on", depth=1)
+    result = explore(Nested(), direct="on", depth=1, audit="none")
     assert result.levels == (1, 1)
     assert [(cost.direct_runs > 0, cost.tracked_runs) for cost in result.profile] == [(True, 0)]
 

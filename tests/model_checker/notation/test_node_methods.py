@@ -211,7 +211,7 @@ def test_a_step_of_a_node_is_audited_like_one_of_the_model():
         return Picking()
 
     assert explore(create(Picker)).verdict is Verdict.VIOLATED
-    assert explore(create(Unordered), strict=True).verdict is Verdict.UNDECIDED
+    assert explore(create(Unordered)).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.slow
