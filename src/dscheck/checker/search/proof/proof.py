@@ -276,7 +276,7 @@ def _format_headline(proof: Proof) -> str:
     if proof.search_sentence:
         unfinished = join_with_and(name for name, _ in proof.unchecked_properties)
         return f"{proof.model} is undecided: {claim}, but the search of {unfinished} did not finish"
-    if proof.stop in ("proved", "exhausted") and proof.account.open_doubts:
+    if proof.stop in ("proved", "exhausted") and proof.account.exercised and proof.account.open_doubts:
         return f"{proof.model} is undecided: {proof.account.obstacle}"
     if proof.inference is not None and proof.free_parameters:
         scope = inference_report.format_scope(proof.inference)
