@@ -244,7 +244,7 @@ def define_without_source(source: str) -> dict:
 def test_a_model_without_source_gets_real_objects_or_is_refused():
     with withholding():
         result = explore(define_without_source(write_model(HOLDING["|="]))["Box"]())
-        assert (result.verdict, result.states) == (Verdict.HOLDS, STATES)
+        assert (decide_without_coverage(result), result.states) == (Verdict.HOLDS, STATES)
         with pytest.raises(ModelError, match=r"does not know the bytecode.*write set\(...\)"):
             explore(define_without_source(write_model(HOLDING["|= on messages"]))["Box"]())
 

@@ -26,11 +26,10 @@ from dscheck._compat.translation import translate_name
 from dscheck._engine import NO_MEMBER
 from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision, Precision, requested_precision
+from dscheck.checker.notation.precision import CannotSplit, requested_precision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules import phases
-from dscheck.checker.rules.audits.account import build_audit_account
 from dscheck.checker.rules.audits.allowance import Part, estimate_runs
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Stage
 from dscheck.checker.rules.audits.hidden_state import audit
@@ -60,6 +59,7 @@ from dscheck.checker.rules.instances import (
 from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import Observe, State, state_at
+from dscheck.common.account import Account
 from dscheck.common.errors import ModelError, user_code
 from dscheck.common.phases import Phase
 
@@ -74,7 +74,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
     from dscheck.checker.rules.runs.footprint import Footprint
-    from dscheck.common.account import Account
     from dscheck.common.limits import Budget
 
 MIN_SPLIT_COST: Final = 3_000
@@ -159,14 +158,6 @@ class System(CompiledModel):
         from dscheck.checker.rules.audits.chosen_orders import OrderChooser
 
         return OrderChooser(self.model, self.set_orders)
-
-    def require_chosen_orders(self, tree: int, state: State) -> None:
-        """Raise NeedsPrecision if a saved step, which has too many choices, may have chosen a set's order."""
-        from dscheck.checker.rules.audits.set_order import lists_set
-
-        if not (instance := self.instances[tree]).chooses_orders and lists_set(self, tree, state):
-            reason = f"the saved choices of {instance.name} may include the order of a set"
-            raise NeedsPrecision(reason, Precision(set_orders=frozenset([instance.name])))
 
     def add_order_check(self, tree: int) -> int:
         """Return a new, empty tree in which the audit of sets notes where it has tested an instance."""
@@ -275,7 +266,15 @@ class System(CompiledModel):
 
     def build_audit_account(self) -> Account:
         """Return the `list_assumptions`, and what the audits so far have left out or open."""
-        return build_audit_account(self)
+        account = Account(assumptions=tuple(self.list_assumptions()))
+        for audited in filter(None, (self, self.spec)):
+            omissions = (*audited.dict_order_audit.list_omissions(), *audited.identity_audit.list_omissions())
+            uses_of_type = tuple(audited.model.layout.type_substitutes.list_assumptions())
+            account += Account(left_out=omissions, assumptions=uses_of_type)
+            account += audited.set_orders.build_account()
+            if audited.surroundings is not None:
+                account += audited.surroundings.build_account()
+        return account
 
     def list_assumptions(self) -> list[str]:
         """Return what no audit can test."""

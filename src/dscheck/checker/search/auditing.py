@@ -9,7 +9,7 @@ The search reuses each footprint in other states. `Auditor` repeats some method 
     with sets in other orders              raises NeedsPrecision if a step depends on the order of a set
 
 Their samples share one allowance of work with the second search (rules/audits/allowance.py). What they leave
-out or open goes into the account (rules/audits/account.py).
+out or open goes into the account.
 """
 
 from __future__ import annotations

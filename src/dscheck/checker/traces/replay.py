@@ -19,6 +19,7 @@ from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.notation.values import format_value, sort_entries
+from dscheck.checker.rules.audits.set_order import require_saved_orders
 from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
@@ -290,7 +291,7 @@ class Retraced:
                 picks = self._find_picks(tree, state, saved)
                 after, occurrence = self._system.apply_step(tree, state, picks)
             except HiddenState:  # the step now makes fewer choices, or has fewer options
-                self._system.require_chosen_orders(tree, state)
+                require_saved_orders(self._system, tree, state)
                 if instance.label() == saved.label:
                     obstacle = f"{saved.label} can no longer choose {', '.join(saved.chosen)}"
                 continue

@@ -33,7 +33,9 @@ random number. That is *hidden state*.
     identity.py          repeats some runs with equal values as one object, and as separate objects
     object_run.py        the method run for that
     identity_search.py   if that matters, compares the search with what Python's own objects give
-    account.py           reports what all these have left out or open
+
+A sample may look for something of which there is no sign. What it leaves out is then an `Omission`. Once the
+source or a run shows a use that can matter, the audit must be complete, or else the verdict has a doubt.
 
 An object of the surroundings is *owned* if attributes and items alone lead to it from the model, a node or
 one of their classes. Otherwise it is *shared*, as a global is. A change to an owned object is usually an

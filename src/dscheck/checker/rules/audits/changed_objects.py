@@ -53,7 +53,7 @@ def _is_only_written(node: ast.AST, parents: dict[ast.AST, ast.AST]) -> bool:
             is_discarded = isinstance(parents[call], ast.Expr)
             if name == "setdefault":
                 return is_discarded or _is_only_written(call, parents)
-            return name in _WRITING_METHODS or (is_discarded and name in ("put", "write", "set"))
+            return name in _WRITING_METHODS or (is_discarded and name == "set")  # of a `ContextVar`
         case ast.Attribute():
             return _is_only_written(parent, parents)
     return False

@@ -177,13 +177,17 @@ def require_chosen_orders(system: System) -> None:
         raise NeedsPrecision(reason, Precision(set_orders=names), (one.site for one in dependences))
 
 
-def lists_set(system: System, tree: int, state: State) -> bool:
-    """Return whether a run iterates over a set with several members."""
+def require_saved_orders(system: System, tree: int, state: State) -> None:
+    """Raise NeedsPrecision if a saved step, which has too many choices, may have chosen a set's order."""
+    if (instance := system.instances[tree]).chooses_orders:
+        return
     with running_alone(), instrumenting(system.model.layout) as instrumentation:
-        for root in (system.model, *system.model.layout.nodes, system.instances[tree].source):
+        for root in (system.model, *system.model.layout.nodes, instance.source):
             instrumentation.add(root)
         _, orders = _evaluate(Repeater(system, None), Subject(tree, state), {})
-    return bool(orders.counts)
+    if orders.counts:
+        reason = f"the saved choices of {instance.name} may include the order of a set"
+        raise NeedsPrecision(reason, Precision(set_orders=frozenset([instance.name])))
 
 
 def _audit_search(
