@@ -50,6 +50,7 @@ class Crowded(Mutex):
     """From `crowd` clients on, one may take the lock from another."""
 
     crowd = 3
+    accepted_doubts = ("never-enabled:steal",)
 
     @action
     def steal(self, c: Client):
@@ -134,7 +135,7 @@ def test_the_first_line_leaves_out_the_sizes_with_an_empty_class(count_spares, s
         def has_spare(self):
             return any(one.up for one in self.all(Spare))
 
-    proof = prove(Spared)
+    proof = prove(Spared, accept="vacuous:has_spare")
     assert proof.sentence().startswith(f"{Spared.__qualname__} is proved for {scope}")
     assert proof.to_json()["inference"]["free"]["clients"]["least"] == least
 
