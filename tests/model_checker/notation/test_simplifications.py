@@ -80,9 +80,9 @@ def test_a_subclass_removes_a_simplification_or_changes_its_condition(override, 
 
 
 @pytest.mark.parametrize("check", [explore, prove])
-def test_a_warning_depends_on_the_names_in_the_code_and_fails_a_strict_check(check):
+def test_a_doubt_depends_on_the_names_in_the_code(check):
     class AlignedDisk(Disk):
-        @simplification("{self} accept any alignment", is_warning=True)
+        @simplification("{self} accept any alignment", is_doubt=True)
         def _ignores_alignment(self, usage):
             return usage.mentions("direct")
 
@@ -95,9 +95,9 @@ def test_a_warning_depends_on_the_names_in_the_code_and_fails_a_strict_check(che
 
     assert check(Buffered(), strict=True).verdict is Verdict.HOLDS
     result = check(Direct())
-    assert result.verdict is Verdict.HOLDS
-    assert "disk1 and disk2 accept any alignment" in result.account.warnings
-    assert check(Direct(), strict=True).verdict is Verdict.UNDECIDED
+    assert result.verdict is Verdict.UNDECIDED
+    assert result.account.obstacle == "disk1 and disk2 accept any alignment"
+    assert check(Direct(), accept="simplified:ignores_alignment").verdict is Verdict.HOLDS
 
 
 def test_the_decorator_needs_its_brackets():
