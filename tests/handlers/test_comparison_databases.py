@@ -73,7 +73,9 @@ def test_ids_may_be_taken_in_any_order(sql: Sql) -> None:
         query(f"INSERT INTO outbox (message) VALUES ('{message}')")
         return order, item, token, query("UPDATE totals SET sold = sold + 1 RETURNING sold")
 
-    assert "items.order_id" in sql.check(SHOP, buy)
+    # SQLite cannot skip these ids, so only a name shows that a number is one.
+    guesses = ["guessed-id:buy_0", "guessed-id:buy_1", "guessed-id:outbox.message.url"]
+    assert "items.order_id" in sql.check(SHOP, buy, accept=guesses)
 
 
 def test_a_reference_to_the_row_of_another_handler_is_found(sql: Sql) -> None:
@@ -126,7 +128,7 @@ def test_the_id_of_a_deleted_row_may_be_reused(sql: Sql) -> None:
         return query(f"INSERT INTO orders (name) VALUES ('{name}') RETURNING id")
 
     setup = [*SHOP, "INSERT INTO orders (name) VALUES ('ann'), ('bob')"]
-    assert "orders.id" in sql.check(setup, replace_order)
+    assert "orders.id" in sql.check(setup, replace_order, accept="guessed-id:replace_order")
 
 
 @pytest.mark.server
