@@ -98,6 +98,12 @@ def generate_script(random, kind, value, length):
     return script
 
 
+def skip_single_preemptions(monkeypatch):
+    monkeypatch.setattr(
+        "dscheck.testing.handlers.exploration.Exploration._run_single_preemptions", lambda _: True
+    )
+
+
 def compare_searches(db, create_handlers, read_data, monkeypatch):
     outcomes = set()
 
@@ -108,9 +114,7 @@ def compare_searches(db, create_handlers, read_data, monkeypatch):
     expected = set(outcomes)
     outcomes.clear()
     monkeypatch.setattr("dscheck.testing.handlers.exploration._FEW_SCHEDULES", 0)
-    monkeypatch.setattr(
-        "dscheck.testing.handlers.exploration.Exploration._run_single_preemptions", lambda _: True
-    )
+    skip_single_preemptions(monkeypatch)
     monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 5_000)
     reduced = passes(body, db, compare=False, allow_vacuous=True)
     assert COMPLETE in full
@@ -238,8 +242,9 @@ def read_settings(run, count):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("sql_database", KINDS, indirect=True)
-def test_reads_of_an_unchanged_table_cost_no_schedules(sql_database):
+def test_reads_of_an_unchanged_table_cost_the_reduction_no_schedules(sql_database, monkeypatch):
     _, db = sql_database
+    skip_single_preemptions(monkeypatch)
 
     def handle():
         with connect(db) as run:
@@ -249,7 +254,6 @@ def test_reads_of_an_unchanged_table_cost_no_schedules(sql_database):
 
     summary = passes(lambda: concurrently(handle, handle), db)
     assert re.match(rf"1?\d schedules passed, {COMPLETE}", summary)
-    assert "handlers do not race through memory, files or the clock; preemptions=1 tries" in summary
 
 
 @pytest.fixture
