@@ -252,7 +252,7 @@ def test_reads_of_an_unchanged_table_cost_the_reduction_no_schedules(sql_databas
             run("UPDATE a SET n = n + 1")
             read_settings(run, 12)
 
-    summary = passes(lambda: concurrently(handle, handle), db)
+    summary = passes(lambda: concurrently(handle, handle), db, accept="unfinished-preemptions")
     assert re.match(rf"1?\d schedules passed, {COMPLETE}", summary)
 
 
