@@ -92,7 +92,7 @@ def test_constant_read_result_violates_linearizability(read_result: int, verdict
 @pytest.mark.slow
 def test_unselected_property_adds_no_state() -> None:
     result = explore(Careless(), properties=[])
-    assert (result.verdict, result.states) == (Verdict.HOLDS, 9)
+    assert (result.stop, result.finding, result.states) == ("exhausted", None, 9)
     assert result.trace is None
 
 
@@ -250,7 +250,7 @@ class Crashing(Model):
 
 @pytest.mark.slow
 def test_a_client_that_crashes_leaves_its_operation_pending() -> None:
-    assert explore(Crashing()).verdict is Verdict.HOLDS
+    assert explore(Crashing(), accept="never-enabled:lose_again").verdict is Verdict.HOLDS
     result = explore(Crashing(late=False))
     assert result.verdict is Verdict.VIOLATED, "a write that was read cannot be undone"
     for late in (True, False):
