@@ -78,7 +78,7 @@ class SendsTwice(Sender):
 def test_a_mapping_may_count_messages(layers: bool) -> None:
     """Some branches of its tree match no state."""
     result = explore(Sender(), engine="symbolic", layers=layers)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, explore(Sender()).states)
+    assert (result.stop, result.finding, result.states) == ("exhausted", None, explore(Sender()).states)
     broken = explore(SendsTwice(), engine="symbolic", layers=layers)
     assert broken.verdict is Verdict.VIOLATED
     assert broken.trace is not None
