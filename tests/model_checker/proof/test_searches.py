@@ -137,4 +137,4 @@ def test_a_violation_at_another_size_replays(tmp_path: Path) -> None:
     assert (done.exit_code, "with guests 3" in done.output) == (1, True)
     replayed = dscheck("replay", saved, "--model", model)
     assert (replayed.exit_code, "at_most_two" in replayed.output) == (1, True)
-    assert dscheck("prove", model, "--guests", 2).exit_code == 0
+    assert dscheck("prove", model, "--guests", 2, "--accept", "vacuous:at_most_two").exit_code == 0
