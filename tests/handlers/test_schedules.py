@@ -238,7 +238,7 @@ def test_tasks_with_a_blocking_driver_never_overlap(db):
 
 
 @pytest.mark.slow
-def test_steps_that_do_not_repeat_are_only_a_sample(db):
+def test_steps_that_do_not_repeat_are_a_doubt(db):
     runs = []
 
     def read():
@@ -249,4 +249,6 @@ def test_steps_that_do_not_repeat_are_only_a_sample(db):
         runs.append(None)
         concurrently(read, read)
 
-    assert "only a sample" in passes(body, db, schedules=30)
+    doubts = ["first-run-request", "unrepeatable-schedules"]
+    assert doubts[1] in is_refused(body, db, schedules=30)
+    assert "only a sample" in passes(body, db, schedules=30, accept=doubts)
