@@ -114,9 +114,11 @@ class _UncheckedHistory(Path):
 class Run:
     """The settings of a recording, as for `dscheck record`. Its method `record` runs it.
 
-    system, url = resolve_system("redis") run = Run(database=system, url=url,
-    workload=load_workload_class("cas")(keys=4), faults=("kill",)) result =
-    dscheck.verify(run.record(Path("run")))
+    For example:
+
+        system, url = resolve_system("redis")
+        run = Run(database=system, url=url, workload=load_workload_class("cas")(keys=4), faults=("kill",))
+        result = dscheck.verify(run.record(Path("run")))
     """
 
     database: type[System]
