@@ -55,7 +55,7 @@ NOT_ON_WINDOWS = [
     ("matrix sqlite --times 1 --isolation deferred", 0, "SQLite"),
     ("simulate echo --nodes 1 --runs 1 --for 1 --rate 20 --real-time -- sh ./echo_node.sh", 1, "real time"),
     ("replay {stored}/run", 3, "recorded: "),
-    ("replay {stored}/simulated -- sh ./echo_node.sh", 4, "cannot simulate time"),
+    ("replay {stored}/simulated --real-time -- sh ./echo_node.sh", 1, "real time"),
 ]
 ENDLESS = """
 from dscheck import Model, action, var
@@ -135,7 +135,7 @@ def test_a_command_works_or_refuses_in_one_line(platform, worker, case, tmp_path
     assert code == expected_code, output
     assert expected_text in output
     if code == 4:
-        assert sum(not line.startswith("running: ") for line in output.splitlines()) == 1, output
+        assert len(output.splitlines()) == 1, output
 
 
 def test_every_command_has_a_case():

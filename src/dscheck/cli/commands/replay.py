@@ -90,6 +90,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     ),
 )
 @derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
+@option("Simulated runs", "--real-time", is_flag=True, help="Run the nodes of `simulate` in real time.")
 @derive_option("consistency", CONSISTENCY.adapt("It is only for a run in real time.", section="Replay"))
 @_outputs
 @derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)
@@ -114,7 +115,7 @@ def replay(
     The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
     not prove the model correct.
     """
-    simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
+    simulation_options = {name: options.pop(name) for name in ("command", "workload", "into", "real_time")}
     verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
     levels, violation = options.pop("consistency"), options.pop("violation")
     debug, hide = options.pop("debug"), options.pop("hide")
@@ -182,6 +183,7 @@ def _replay_run(
     if not (folder.is_dir() and _is_recorded(folder)):
         return _replay_simulation(folder, output_files, options, verbose=verbose)
     command = options["command"]
+    del options["real_time"]  # it is in real time anyway
     if output_files or len(command) > 1 or not all(".py" in word for word in command):
         raise click.UsageError(
             "a recorded run takes only --into, --workload, --consistency, --verbose and -- ./FILE.py; "

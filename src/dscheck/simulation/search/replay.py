@@ -105,6 +105,7 @@ def replay_folder(
     command: Sequence[str],
     workload: str | None,
     into: Path | None,
+    real_time: bool = False,
 ) -> Replay:
     """Run the folder's plan, with the files of the current checkout.
 
@@ -113,12 +114,15 @@ def replay_folder(
         command: replaces the stored program, unless it is empty.
         workload: replaces the stored workload, unless it is None.
         into: a new folder in which to save the run.
+        real_time: run node programs in real time, even if the saved run was simulated.
     """
     require_posix("simulation")
     saved = read_run(folder)
     if into:
         check_new_folder(into)
     setup = saved.setup.prepare_replay(command, workload, saved.place, announce)
+    if real_time:
+        setup = replace(setup, real_time=True)
     budget, tally = Budget(Limits()), Tally(setup.build_acceptance())
     with saving_failed_start(into) if into else nullcontext():
         runner, trial = _repeat(setup, saved, budget)
