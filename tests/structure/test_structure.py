@@ -8,6 +8,7 @@ import builtins
 import collections.abc
 import http.server
 import io
+import pathlib
 import pdb
 import pickle
 import re
@@ -127,6 +128,7 @@ def test_no_module_imports_a_higher_layer() -> None:
 @pytest.mark.slow
 def test_models_need_only_the_notation() -> None:
     allowed = ("dscheck.checker.notation", "dscheck.specifications", "dscheck.models", "dscheck.services")
+    allowed += ("dscheck.common.account",)  # a service reports doubts
     wrong = [
         f"{importer} imports {imported}"
         for importer, path in list_modules().items()
@@ -282,7 +284,7 @@ def is_inherited(name: str, owner: ast.ClassDef | None) -> bool:
     inherited = (node.name for node, parent in list_all_definitions() if parent and parent.name in bases)
     libraries = (
         *(builtins, collections.abc, click, asyncio, asyncio.selector_events),
-        *(http.server, io, pdb, pickle, threading),
+        *(http.server, io, pathlib, pdb, pickle, threading),
     )
     external = (getattr(library, base, None) for library in libraries for base in bases)
     return name in inherited or any(hasattr(base, name) for base in external)

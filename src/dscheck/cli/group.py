@@ -42,7 +42,7 @@ _COMMANDS_BY_TASK: Final = {
         "resume": ("Resume a search from its checkpoint.", "saved --time 8h"),
         "replay": ("Replay a saved counterexample or simulated run.", "bug.json --html bug.html"),
         "graph": ("Render the state graph of a small model.", "./mine.py --svg states.svg"),
-        "sweep": ("Check models over a range of parameter values.", "raft --nodes 2..3 --depth 8"),
+        "sweep": ("Check models over a range of parameter values.", "raft --nodes 2..3 --depth 12"),
         "prove": ("Prove the invariants of a model by induction.", "two_phase_commit --nodes 5"),
         "mutate": ("Put small bugs into a model, and list those that go undetected.", "./mine.py"),
     },

@@ -131,8 +131,8 @@ class _Recorder:
             self.is_opaque |= _is_called_by_model()
             return iterate(mapping)
 
-        environ.__getitem__ = recording_get_item  # type: ignore[method-assign, assignment]
-        environ.__iter__ = recording_iterate  # type: ignore[method-assign, assignment]
+        environ.__getitem__ = recording_get_item  # type: ignore[method-assign]
+        environ.__iter__ = recording_iterate  # type: ignore[method-assign]
 
     def _add(self, name: str) -> None:
         if name.startswith("file:"):  # an SQLite URI

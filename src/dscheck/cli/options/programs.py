@@ -19,4 +19,7 @@ def access_options(command: Callable[..., None]) -> Callable[..., None]:
         with grant(env, writable):
             command(*arguments, **options)
 
-    return stack(derive_option("env", ENV), derive_option("writable", WRITABLE))(run)
+    decorated: Callable[..., None] = stack(derive_option("env", ENV), derive_option("writable", WRITABLE))(
+        run
+    )
+    return decorated

@@ -136,7 +136,7 @@ class Sandbox:
             prefix="dscheck-", dir=self._parent, ignore_cleanup_errors=True, delete=False
         )
         owner = os.getpid()  # a forked process leaves the folder alone
-        self._remove = weakref.finalize(self, lambda: os.getpid() == owner and folder.cleanup())
+        self._remove = weakref.finalize(self, lambda: folder.cleanup() if os.getpid() == owner else None)
         self._folder = os.path.realpath(folder.name)
         for name, mode in ("layers", 0o700), ("files", 0o711):
             os.mkdir(f"{self._folder}/{name}")
