@@ -135,12 +135,13 @@ def test_a_checkpoint_outlives_the_package_version(tmp_path):
     assert explore("two_phase_commit", checkpoint=tmp_path).states == explore("two_phase_commit").states
 
 
-def test_a_sweep_folder_outlives_the_package_version(result, tmp_path):
+def test_a_sweep_searches_again_in_another_version(result, tmp_path):
+    """That version may pass by other rules."""
     with patch.object(LocalRunner, "run", return_value=as_searched(result)) as run:
         for number in ("0.0.1", "9.0.0"):
             with installed_as(number):
-                dscheck("sweep", "two_phase_commit", "--into", tmp_path)
-    assert run.call_count == 1
+                assert dscheck("sweep", "two_phase_commit", "--into", tmp_path).exit_code == 1
+    assert run.call_count == 2
 
 
 def paths(data, path=()):

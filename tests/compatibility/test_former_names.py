@@ -79,7 +79,7 @@ class New(Old):
 
 
 def test_former_members_of_a_result():
-    result = explore(Pings())
+    result = explore(Pings(), accept=["vacuous:about_nobody", "vacuous:constant"])
     assert result
     assert result.states == 3
     assert result.promises == result.properties != ()

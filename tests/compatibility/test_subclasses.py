@@ -315,7 +315,7 @@ def test_new_budgets_and_actions_can_be_replaced():
         def resend(self) -> None:
             require(False)
 
-    result = explore(Reliable)
+    result = explore(Reliable, accept="never-enabled:resend")
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 2)
 
 

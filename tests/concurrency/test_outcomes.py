@@ -185,7 +185,7 @@ def test_misspelt_entry_is_an_error(entry, error, message):
 def test_other_outcomes_are_in_full_if_pytest_is_verbose(verbose, count):
     item = SimpleNamespace(config=SimpleNamespace(getoption={"verbose": verbose}.get))
     call = SimpleNamespace(when="call", excinfo=SimpleNamespace(value=SimpleNamespace(dscheck_details="2.")))
-    report, hook = SimpleNamespace(sections=[]), plugin.pytest_runtest_makereport(item, call)
+    report, hook = SimpleNamespace(sections=[], failed=False), plugin.pytest_runtest_makereport(item, call)
     next(hook)
     with pytest.raises(StopIteration):
         hook.send(SimpleNamespace(get_result=lambda: report))

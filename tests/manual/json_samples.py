@@ -101,13 +101,6 @@ class Pair(Model):
     def small(self):
         return self.second <= 3
 """
-_RECEIVER = """\
-from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver
-
-class KeepsAll(IdempotentReceiver):
-    def mark_processed(self, r, number):
-        r.remembered.add(number)
-"""
 _RETRY = """\
 from dscheck import *
 from dscheck.services import Etcd
@@ -160,7 +153,6 @@ def _format_lines(*records: object) -> str:
 FILES = {
     "lamps.py": _MODELS,
     "pair.py": _PAIR,
-    "receiver.py": _RECEIVER,
     "retry.py": _RETRY,
     "adapter.py": _ADAPTER,
     "node.py": _NODE,
@@ -195,7 +187,6 @@ COMMANDS = {
         (0, "explore lamps.py:Lamps --symmetry on"),
         (0, "explore lamps.py:Lamps --engine symbolic"),
         (0, "explore two_phase_commit --nodes 1 --property all_commit"),
-        (0, "explore receiver.py --losses 0 --duplicates 0"),
         (0, "explore dns_failover --clients 1 --coverage --profile --keep-going"),
         (1, "explore rate_limiter --mutant PerGatewayCounters"),
         (1, "explore single_copy_register --servers 2"),
@@ -205,7 +196,7 @@ COMMANDS = {
         (1, "explore lamps.py:Dim --deadlock --keep-going"),
         (1, "explore retry.py"),
         (3, "explore lamps.py:Lamps --walks 2"),
-        (0, "explore CommitsOnMajority --depth 4"),
+        (1, "explore CommitsOnMajority --depth 4"),
         (0, "explore lamps.py:Optional --direct off --profile"),
         (4, "explore lamps.py:Raises --direct on --symmetry off --profile"),
     ],

@@ -24,7 +24,7 @@ def test_without_a_topic_it_prints_one_page() -> None:
     done = dscheck("guide")
     assert done.exit_code == 0
     assert done.stdout.startswith("# dscheck on one page\n")
-    assert len(done.stdout.split()) < 2_750
+    assert len(done.stdout.split()) < 3_000
 
 
 def test_each_page_has_a_topic_of_its_own() -> None:

@@ -468,7 +468,8 @@ def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkey
     monkeypatch.setattr(Deadline, "has_passed", property(lambda _: len(timeouts) > 4))
     monkeypatch.setattr("dscheck.recording.load._RECONNECT_SECONDS", 0)
     result = verify(record(OneNode, "read-your-writes", steps=10, clients=1))
-    assert "node 1 answered no write request during recovery" in result.sentence()
+    assert result.verdict is Verdict.UNDECIDED
+    assert "node 1 answered no write request during recovery" in str(result)
 
 
 @pytest.mark.slow

@@ -293,7 +293,8 @@ class _LossFinder:
             is_short = self._count_by_group(due_left) > self._count_by_group(timeouts[~is_late])
             if not len(late := timeouts[is_late & is_short[self._group[timeouts]]]):
                 return None
-            message = due_left[self._group[due_left] == self._group[late[0]]][0]
+            is_in_group = self._group[due_left] == self._group[late[0]]
+            message = due_left[is_in_group][0]
             return Doubt(
                 f"{self._format_absence(message)}, unless by {cite(history, late[0])}, which began after the "
                 "queue was found empty",

@@ -162,11 +162,14 @@ class Cover:
     def _walk_to_paths(self) -> Iterator[Walk]:
         """Yield a walk to each uncovered path. Methods take turns, so that none can use up the budget."""
         by_method: dict[tuple[str, bool], list[Call]] = {}
-        if self._may_stretch(len(self.paths), is_exact=self.search.has_all_paths):
+        wanted = list(filter(self.is_within_length, self.paths))
+        # A path beyond the length of runs shows that the search has found all within it.
+        if self._may_stretch(
+            len(wanted), is_exact=self.search.has_all_paths or len(wanted) < len(self.paths)
+        ):
             self.budget = self.options.budget * _STRETCH
-        for call in self.paths:
-            if self.is_within_length(call):
-                by_method.setdefault((call.name, call.is_enabled), []).append(call)
+        for call in wanted:
+            by_method.setdefault((call.name, call.is_enabled), []).append(call)
         for calls in by_method.values():
             Random(0).shuffle(calls)
         for call in chain.from_iterable(zip_longest(*by_method.values())):

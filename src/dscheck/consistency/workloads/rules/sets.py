@@ -105,7 +105,8 @@ class _Elements:
         if not len(missed):
             return
         rows, read = np.concatenate([self._adds, self._reads]), self._last_absent[missed[0]]
-        source = rows[history.returned[rows] == self._known_at[missed[0]]][0]
+        is_source = history.returned[rows] == self._known_at[missed[0]]
+        source = rows[is_source][0]
         element = self._format(int(self._codes[missed[0]]))
         sentence = (
             f"{element} was {'read' if source in self._reads else 'added'} by "
