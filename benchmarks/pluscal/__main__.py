@@ -40,6 +40,7 @@ def _parse_arguments() -> argparse.Namespace:
 
 def _build_dscheck(case: Case, size: Size, model: str, properties: tuple[str, ...]) -> list[str]:
     command = [*DSCHECK, "explore", f"{case.model}:{model}", "--workers", "1", "--symmetry", "off"]
+    command.append("--no-deadlock")  # as for TLC: a process of the bakery is stuck at the highest number
     command += [word for name in properties for word in ("--property", name)]
     return command + [
         word for name, n in size.params.items() for word in (f"--{name.replace('_', '-')}", str(n))

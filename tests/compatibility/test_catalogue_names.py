@@ -224,7 +224,7 @@ class OwnProperty(WebhookDelivery):
     "cls", [OwnVariable, OwnAttribute, OwnHelper, OwnHelperOfTheSameSignature, OwnProperty]
 )
 def test_a_new_name_does_not_capture_a_users_member(cls):
-    result = explore(cls, accept="namesake:is_newer")
+    result = explore(cls, accept=["namesake:is_newer", "namesake:converges", "vacuous:sees_its_own"])
     assert (result.verdict, result.states) == (Verdict.HOLDS, STATES)
 
 

@@ -73,7 +73,7 @@ ON_BOTH_VERSIONS = (
     "model_checker/search/test_loop_filters.py",
     "model_checker/search/test_mistakes.py",
     "model_checker/search/test_profile.py",
-    "model_checker/search/test_warnings.py",
+    "model_checker/search/test_doubts.py",
     "faults/simulation/test_containers.py",
     "faults/simulation/test_proxies.py",
     "faults/simulation/test_supervisor.py",

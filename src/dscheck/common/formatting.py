@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
+from dscheck.common.redaction import mask
+
 
 def format_duration(seconds: float) -> str:
     """Return, for example, `12 ms`, `1.5 s` or `3 min`."""
@@ -70,6 +72,8 @@ def to_snake_case(name: str) -> str:
 
 def shorten(text: str, width: int) -> str:
     """Cut a text to `width` characters by replacing its middle with an ellipsis."""
+    if len(text) > width:
+        text = mask(text)  # the parts of a secret could not be recognised later
     if len(text) <= width:
         return text
     front = (width - 1) * 2 // 3

@@ -21,8 +21,11 @@ def test_a_port_has_the_states_and_verdicts_of_the_original(port, monkeypatch):
     ours, plain = (
         load_class(case.model, name)(**case.small.params) for name in ("WithProcesses", "WithActions")
     )
-    results = [explore(model, properties=case.invariants, symmetry="off") for model in (ours, plain)]
+    options = {"symmetry": "off", "deadlock": False}  # a process of the bakery is stuck at the highest number
+    results = [explore(model, properties=case.invariants, **options) for model in (ours, plain)]
     assert {(result.verdict, result.states) for result in results} == {(Verdict.HOLDS, case.small.states)}
     assert results[0].levels == results[1].levels
     for name, holds in case.liveness.items():
-        assert explore(ours, properties=[name]).verdict is (Verdict.HOLDS if holds else Verdict.VIOLATED)
+        assert explore(ours, properties=[name], deadlock=False).verdict is (
+            Verdict.HOLDS if holds else Verdict.VIOLATED
+        )

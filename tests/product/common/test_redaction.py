@@ -14,7 +14,9 @@ import pytest
 
 from dscheck.common import redaction
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import shorten
 from dscheck.common.redaction import mask, mask_folder, mask_json, mask_variables, register_passed, restore
+from dscheck.recording.assertions.statements import _format as format_operand
 
 TOKEN = "sk_made_up_4711_abcdef"
 AWKWARD = "zebra \"é'/<&+\\quux"
@@ -110,6 +112,13 @@ def test_a_basic_header_is_masked(monkeypatch: pytest.MonkeyPatch, user: str):
 def test_a_truncated_token_is_masked(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("SHOP_KEY", TOKEN)
     assert mask(f"{TOKEN[:14]}… {TOKEN[:12]}...") == "***SHOP_KEY:cut14***… ***SHOP_KEY:cut12***..."
+
+
+@pytest.mark.parametrize("cut", [lambda text: shorten(text, 400), lambda text: format_operand([text])])
+def test_shortening_leaves_no_part_of_a_secret(cut, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("SHOP_KEY", secret := "Zq7/Zq8+Zq9ZqRZq4bZq")
+    for start in range(0, 500, 7):
+        assert "Zq" not in mask(cut(f"{'.' * start}{secret}".ljust(520, ".")))
 
 
 def test_json_keeps_its_structure_and_its_distinct_values(monkeypatch: pytest.MonkeyPatch):

@@ -153,7 +153,8 @@ def _is_data(value: Any) -> bool:
 def _format(value: object) -> str:
     formatter = reprlib.Repr()
     formatter.maxlist = formatter.maxtuple = formatter.maxset = formatter.maxfrozenset = _MAX_ITEMS
-    formatter.maxdict, formatter.maxstring, formatter.maxother = _MAX_ITEMS, 200, 200
+    formatter.maxdict = _MAX_ITEMS
+    formatter.maxstring = formatter.maxother = sys.maxsize  # only `shorten` cuts no secret in two
     text = shorten(formatter.repr(value), 400)
     if isinstance(value, list | tuple | set | frozenset | dict) and len(value) > _MAX_ITEMS:
         return f"{text} ({len(value):,} items)"
