@@ -38,7 +38,7 @@ _COMMANDS = [
     "explore ./lamp.py:Overheats --json result-own.json",
     "explore ./lamp.py:Raises --json result-exception.json",
     "explore ./lamp.py:Flickers --json result-lasso.json",
-    "prove ./lamp.py:Lamp --json proof.json",
+    "prove ./lamp.py:Lamp --most 3 --json proof.json",
     "verify history-register.jsonl --json verification.json",
     "explore ./lamp.py:Lamp --states 7 --every 0.000001 --checkpoint checkpoint-own",
     "explore two_phase_commit --states 100 --every 0.000001 --checkpoint checkpoint-catalogue",
@@ -213,7 +213,7 @@ def answer(path: Path, *, audits: bool = True) -> Any:
                 print(done.output, file=sys.stderr)
                 return {"exit_code": done.exit_code}
             case "proof":
-                return {"exit_code": _json("prove", "./lamp.py:Lamp")["exit_code"]}
+                return {"exit_code": _json("prove", "./lamp.py:Lamp", "--most", 3)["exit_code"]}
             case _:
                 return _verdicts(_json("verify", path.with_name("history-register.jsonl")))
 

@@ -23,11 +23,15 @@ ANSWERS = {
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
-    monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
+    if name.endswith("/sweep"):
+        monkeypatch.setattr("dscheck.common.version._VERSION", "later")
     if Path(name).name.startswith(("simulated", "simulation", "crash")):
         request.getfixturevalue("needs_supervisor")
     audits = request.config.getoption("thorough") or "containers" not in name
-    assert answer(RELEASES / name, audits=audits) == ANSWERS[name]
+    expected = ANSWERS[name]
+    if name.endswith("/sweep"):  # another version reuses no result, but must come to the same verdicts
+        expected = [[verdict, False] for verdict, _ in expected]
+    assert answer(RELEASES / name, audits=audits) == expected
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from itertools import count, groupby
 import pytest
 
 from dscheck import Verdict, simulate
+from dscheck.common.launching.access import grant
 from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
@@ -238,7 +239,8 @@ def test_nothing_is_lost_after_a_sync_that_is_not_modelled(flags, caveats):
 def test_the_users_files_are_left_alone(tmp_path, link):
     (tmp_path / "notes").write_text("mine")
     script = f"{link} {tmp_path}/notes a; sync .; mkdir d; ln -s {tmp_path} d/b; printf , >> a"
-    list_outcomes(script, seeds=[LOSES_ALL], isolate=False)
+    with grant(writable=[tmp_path]):
+        list_outcomes(script, seeds=[LOSES_ALL], isolate=False)
     assert (tmp_path / "notes").read_text() == "mine,"
 
 

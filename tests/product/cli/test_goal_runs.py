@@ -66,7 +66,8 @@ class Stamped(Model):
 def test_the_search_for_the_run_is_audited_as_requested(tmp_path):
     model, saved = tmp_path / "stamped.py", tmp_path / "result.json"
     model.write_text(STAMPED)
-    run = dscheck("explore", model, "--property", "ends_at_two", "--audit", "none", "--json", saved)
+    options = ("--property", "ends_at_two", "--audit", "none", "--accept", "changed-global:stamps")
+    run = dscheck("explore", model, *options, "--json", saved)
     assert run.exit_code == 0, run.output
     assert len(json.loads(saved.read_text())["goal_run"]["trace"]["steps"]) == 2
 

@@ -101,7 +101,7 @@ def test_the_declared_options_of_explore_really_change_nothing():
             "--seed has no effect with --audit none and without --auto-walks or --walks",
         ),
         ("follow webhook_delivery --story change --each id", "--each has no effect with --story"),
-        ("explore peterson --length 2 --walks 1 --accept-walks", ""),
+        ("explore peterson --length 2 --walks 1 --accept-walks --allow-vacuous", ""),
     ],
 )
 def test_an_unused_option_keeps_the_exit_code(arguments, text):

@@ -60,6 +60,7 @@ def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) 
             states=limit + 1,
             properties=(),
             deadlock=False,
+            auto_walks=False,
             raise_on_interrupt=True,
         )
         if not result.is_finished and result.stop != "states":

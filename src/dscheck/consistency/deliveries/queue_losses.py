@@ -78,7 +78,8 @@ class _LossFinder:
     def _list_messages(self) -> Codes:
         calls = self._calls
         puts = calls.puts[self._history.outcome[calls.puts] == OK]
-        others = calls.deliveries[calls.count(puts)[calls.element[calls.deliveries]] == 0]
+        put_counts = calls.count(puts)[calls.element[calls.deliveries]]
+        others = calls.deliveries[put_counts == 0]
         puts = puts[~self._mark_acked_unseen(puts)]
         return np.concatenate([puts, others[np.unique(calls.element[others], return_index=True)[1]]])
 
@@ -305,7 +306,8 @@ class _LossFinder:
         if not len(held := np.concatenate([due_left, held])):
             return None
         deliveries = calls.select(calls.deliveries, held[0])
-        timeouts = timeouts[self._group[timeouts] == self._group[held[0]]]
+        is_in_group = self._group[timeouts] == self._group[held[0]]
+        timeouts = timeouts[is_in_group]
         if len(timeouts) and self._mark_undelivered(held[:1], messages)[0]:
             cause = f"{self._format_absence(held[0])}, but {cite(history, timeouts[-1])} may hold it"
         elif len(deliveries):
