@@ -93,6 +93,9 @@ WORKLOAD: Final = Option("Workload", "text", "The name of the workload.", flags=
 DURATION: Final = Option(
     "Runs", "duration", "Duration of a run, before its recovery, such as 10s or 5m.", flags=("--for",)
 )
+REAL_TIME: Final = Option(
+    "Nodes", "flag", "Run without the supervisor, in real time. Such runs do not repeat."
+)
 RATE: Final = Option("Runs", "number", "Most workload steps per second, of all clients together.")
 RUNS: Final = Option("Runs", "integer", "Number of simulated runs.")
 SHRINK: Final = Option("Limits", "integer", "Most runs for shrinking a failure; 0 turns it off.", minimum=0)

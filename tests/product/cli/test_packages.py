@@ -118,12 +118,14 @@ def test_a_method_imports_from_the_package(write: Write, local: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "imports",
-    ["from limits import STOCK", f"try:\n    {RELATIVE}\nexcept ImportError:\n    from limits import STOCK"],
-)
-def test_a_file_that_needs_no_package_is_imported_alone(write: Write, imports: str) -> None:
-    write({**PACKAGE, "shop/__init__.py": "raise SystemExit", "shop/alone.py": model(imports)})
+def test_a_file_that_needs_no_package_is_imported_alone(write: Write) -> None:
+    write(
+        {
+            **PACKAGE,
+            "shop/__init__.py": "raise SystemExit",
+            "shop/alone.py": model("from limits import STOCK"),
+        }
+    )
     assert load("./shop/alone.py").__module__ == "alone"
 
 

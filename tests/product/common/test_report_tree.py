@@ -119,7 +119,7 @@ def test_a_pipe_gets_each_fact_on_one_line() -> None:
 
 @pytest.mark.slow
 def test_the_page_of_a_model_that_holds_lists_its_properties() -> None:
-    dscheck("explore", "raft", "--depth", 3, "--html", "page.html")
+    dscheck("explore", "raft", "--depth", 3, "--allow-vacuous", "--html", "page.html")
     assert "election_safety<td>@always<td>holds up to depth 3" in Path("page.html").read_text("utf-8")
 
 

@@ -5,6 +5,7 @@ The other tests fail if a command, a format or a class of results is added witho
 
 from __future__ import annotations
 
+import shutil
 import sys
 from collections.abc import Iterator
 from importlib import import_module
@@ -87,6 +88,7 @@ def test_every_notice_is_in_every_output(
 
     if names := {notice.name for notice in notices if notice.kind == "doubt"}:
         assert all(f"--accept {name}" in squeeze(output) for name in names), output
+        shutil.rmtree("run", ignore_errors=True)  # a recording needs a new folder
         options = [f"--accept={name}" for name in names]
         notices, _ = run_with_all_outputs(case, options, case.accepted_code, results)
         assert case.accepted_code or names == {notice.name for notice in notices if notice.kind == "accepted"}

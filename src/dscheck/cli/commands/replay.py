@@ -28,7 +28,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
 from dscheck.common.options import OptionError
 from dscheck.common.platforms import require_posix
-from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, HIDE, INTO, VERBOSE, WORKLOAD
+from dscheck.common.shared_options import ALL_STEPS, CONSISTENCY, HIDE, INTO, REAL_TIME, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -90,7 +90,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
     ),
 )
 @derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
-@option("Simulated runs", "--real-time", is_flag=True, help="Run the nodes of `simulate` in real time.")
+@derive_option("real_time", REAL_TIME.adapt(section="Simulated runs"), default=False)
 @derive_option("consistency", CONSISTENCY.adapt("It is only for a run in real time.", section="Replay"))
 @_outputs
 @derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)

@@ -25,6 +25,7 @@ from dscheck.common.shared_options import (
     FAULT,
     NODES,
     RATE,
+    REAL_TIME,
     RECOVERY_TIMEOUT,
     RUNS,
     SEED,
@@ -50,9 +51,6 @@ DEFAULTS: Final = Settings()
 DEFAULT_RUNS: Final = 100
 
 _NODES: Final = NODES.adapt(section="Nodes", maximum=MAX_NODES)
-_REAL_TIME: Final = Option(
-    "Nodes", "flag", "Run without the supervisor, in real time. Such runs do not repeat."
-)
 _FAULTS: Final = FAULT.adapt(
     f"Each run draws its own mix of them. One of: {', '.join(FAULTS)}.",
     section="Faults and network",
@@ -105,7 +103,7 @@ class SimulationRequest:
     """Times are in seconds, and the latency in milliseconds. Invalid values raise OptionError."""
 
     nodes: Annotated[int, _NODES] = DEFAULTS.nodes
-    real_time: Annotated[bool, _REAL_TIME] = False
+    real_time: Annotated[bool, REAL_TIME] = False
     faults: Annotated[Sequence[str], _FAULTS] = ()
     latency: Annotated[float | None, _LATENCY] = None
     latency_distribution: Annotated[Distribution | None, _DISTRIBUTION] = None
