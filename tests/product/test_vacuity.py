@@ -113,6 +113,6 @@ class EmptyAdapter:
 
 @pytest.mark.parametrize(("steps", "reason"), [(5, "nothing was compared"), (0, "no step was taken")])
 def test_vacuous_conformance_test_is_an_error(steps, reason):
-    with pytest.raises(DscheckError, match=f"nothing was tested: {reason}"):
+    with pytest.raises(DscheckError, match=f"is undecided: {reason}"):
         conforms(Ladder, EmptyAdapter, steps=steps)
     conforms(Ladder, EmptyAdapter, steps=steps, allow_vacuous=True)

@@ -27,10 +27,11 @@ unused input into doubts.
 from __future__ import annotations
 
 import re
+from binascii import crc32
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from itertools import groupby
-from typing import Any
+from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
@@ -40,6 +41,8 @@ from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact, Facts
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
+
+_MAX_SUBJECT_LENGTH: Final = 80
 
 
 def check_strictness(*, strict: bool, allow_vacuous: bool) -> None:
@@ -55,7 +58,14 @@ def name_doubt(kind: str, *subjects: object) -> str:
     ('never-enabled:Client.retry', 'unused-column:user_id')
     """
     words = (re.sub(r"[^\w./@-]+", "_", str(subject)) for subject in subjects)
-    return ":".join([kind, *(word.removesuffix("_") or word for word in words)])
+    return ":".join([kind, *(_abbreviate(word.removesuffix("_") or word) for word in words)])
+
+
+def _abbreviate(word: str) -> str:
+    """A checksum keeps long subjects distinct."""
+    if len(word) <= _MAX_SUBJECT_LENGTH:
+        return word
+    return f"{word[: _MAX_SUBJECT_LENGTH - 9]}-{crc32(word.encode()):08x}"
 
 
 def parse_accepted(names: str | Iterable[str], source: str = "accept") -> tuple[str, ...]:

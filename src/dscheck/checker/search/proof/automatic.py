@@ -31,6 +31,8 @@ _LONG_SEARCH: Final = Allowance(20, 0.1)
 _LARGER_SIZES: Final = Allowance(8, 0.05)
 _GIVEN_SIZE: Final = Allowance(10, 0.1)
 _LONG_SEARCH_STATES: Final = 5_000_000
+_OTHER_SIZE_STATES: Final = 1_000_000
+"""For finding a violation again. It is a count, so that the verdict is the same on a slow machine."""
 
 
 class AutomaticPhases:
@@ -95,7 +97,8 @@ class AutomaticPhases:
         assert self.inference is not None
         seen, hint = self.inference.violation, self.inference.blocker and self.inference.blocker.parameters
         if seen is not None and seen.parameters.keys().isdisjoint(self._fixed):
-            result = self._search_size(properties, seen.parameters, self._find_seconds(_LONG_SEARCH))
+            seconds = None if self._request.time is None else self._find_seconds(_LONG_SEARCH)
+            result = self._search_size(properties, seen.parameters, time=seconds, states=_OTHER_SIZE_STATES)
             if result is not None and result.finding is not None:
                 return result
             if result is None or not result.is_finished:
@@ -107,16 +110,16 @@ class AutomaticPhases:
         )
         for changes in sizes:
             seconds = self._find_seconds(_LARGER_SIZES) / len(sizes)
-            result = self._search_size(properties, changes, seconds, walks=further_searches.LARGER_WALKS)
+            result = self._search_size(properties, changes, time=seconds, walks=further_searches.LARGER_WALKS)
             if result is not None and result.finding is not None:
                 return result
         return None
 
     def _search_size(
-        self, properties: Sequence[str], changes: Mapping[str, int], seconds: float, walks: int | None = None
+        self, properties: Sequence[str], changes: Mapping[str, int], **limits: float | None
     ) -> Result | None:
         assert self.inference is not None
-        limits = {"time": seconds, "memory": self._request.memory, "walks": walks}
+        limits["memory"] = self._request.memory
         result = further_searches.search_other_size(self._model, properties, changes, **limits)
         if result is not None and (finding := result.finding) is not None:
             violation = OtherViolation(finding.name, finding.kind == "fault", changes)
