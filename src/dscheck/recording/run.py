@@ -408,7 +408,7 @@ class Run:
             failures = nodes.collect_failures(self._redact)
             denials = list(map(self._redact, describe_denied_writes(database.servers)))
             if denials and (failures or findings):  # the sandbox may be the cause
-                seen = [*findings, *failures][0].sentence.partition("\n")[0]
+                seen = (findings or failures)[0].sentence.partition("\n")[0]
                 inconclusive.append(Doubt(f"{seen}, but {denials.pop(0)}", name="denied-write"))
                 failures, findings = [], []
             was_cut_short = bool(findings or inconclusive)

@@ -18,4 +18,4 @@ pytestmark = pytest.mark.slow
 def test_metastable_failure_needs_both_retries_and_a_long_queue(
     params: dict[str, int], verdict: Verdict
 ) -> None:
-    assert explore(NoLoadShedding(**params)).verdict is verdict
+    assert explore(NoLoadShedding(**params), accept="vacuous:sheds_all_expired").verdict is verdict

@@ -93,7 +93,7 @@ def _format_acceptance(findings: Findings, doubts: Sequence[str], limit: int) ->
     else:
         yield "If some outcomes do no harm, give the test's decorator this argument, with only their lines:"
     yield "    accept=["
-    kept = [*doubts, *(entry for entry in findings.accepted if entry in findings.matched)]
+    kept = [*doubts, *(str(entry) for entry in findings.accepted if entry in findings.matched)]
     yield from (f"        {_quote(entry)},  # accepted" for entry in kept)
     for number, finding in enumerate(failures[:limit], 1):
         remark = f"  # {number}" if len(failures) > 1 else ""

@@ -303,7 +303,8 @@ class SetOrderAudit:
             elif stored is None or (self._is_step_property(name) and not self._states.has_successors):
                 self.needs_states = True
         self.needs_states &= bool(undecided)
-        self._findings.sampled |= self._with_skipped_orders - set(filter(self._is_dependent, self._methods))
+        dependent = {name for name in self._methods if self._is_dependent(name)}
+        self._findings.sampled |= self._with_skipped_orders - dependent
         return undecided
 
     def check_sample(self, state_count: int, stored: StoredSearch | None) -> list[str]:

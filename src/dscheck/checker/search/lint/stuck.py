@@ -48,6 +48,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.processes.instances import Process, ProcessPlace
     from dscheck.checker.notation.processes.positions import Paused
     from dscheck.checker.rules.slot import State
@@ -273,7 +274,7 @@ def _describe_spent_limit(system: System, state: State) -> str:
         return next(filter(None, (describe() for describe in filter(None, methods))), "")
 
 
-def _awaits_crash(system: System, state: State, place: ProcessPlace, node: object) -> bool:
+def _awaits_crash(system: System, state: State, place: ProcessPlace, node: Node) -> bool:
     """Return whether a process would get anywhere new if this node were down."""
     slots = system.encoding.slots
     up, own = slots[system.model.layout.up[node]], slots[place].number

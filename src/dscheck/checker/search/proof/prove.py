@@ -313,8 +313,9 @@ class _Prover:
         if not self._has_searched_all:  # `explore` decides the orders only after a complete search
             variables = frozenset(label for label in audit.open_labels if not is_message_label(label))
             model, limit = with_precision(model, Precision(variables)), MIN_STATES
-        limits = {"states": limit, "time": seconds, "memory": self._request.memory}
-        result = further_searches.search(model, self._properties, auto_walks=False, **limits)
+        result = further_searches.search(
+            model, self._properties, auto_walks=False, states=limit, time=seconds, memory=self._request.memory
+        )
         if result.finding is None and further_searches.is_conclusive(result):
             audit.close()
         return self._adopt_violation(result)
