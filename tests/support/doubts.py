@@ -2,7 +2,10 @@
 
 from dscheck import Verdict
 
-_OF_COVERAGE = {"no-property", "never-enabled", "vacuous", "unreached", "unused-budget", "unreached-position"}
+_OF_COVERAGE = {
+    *("no-property", "never-enabled", "vacuous", "unreached"),
+    *("unused-budget", "unused-method", "unreached-position"),
+}
 
 
 def list_doubts(result):
@@ -21,8 +24,8 @@ def name_doubts(result):
 
 def decide_without_coverage(result):
     """Return the verdict that an oracle gives, which does not know whether all parts were exercised."""
+    if result.verdict is not Verdict.UNDECIDED:
+        return result.verdict
     kinds = {name.partition(":")[0] for name in name_doubts(result)}
     is_complete = result.is_finished and result.states and not result.unchecked_liveness
-    if result.verdict is Verdict.UNDECIDED and is_complete and kinds <= _OF_COVERAGE:
-        return Verdict.HOLDS
-    return result.verdict
+    return Verdict.HOLDS if is_complete and kinds <= _OF_COVERAGE else Verdict.UNDECIDED

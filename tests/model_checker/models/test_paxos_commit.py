@@ -20,7 +20,7 @@ def test_state_count_matches_tlc() -> None:
 
 
 def test_single_ballot_disables_takeover() -> None:
-    result = explore(PaxosCommit(ballots=1))
+    result = explore(PaxosCommit(ballots=1), allow_vacuous=True)
     assert (result.verdict, result.states) == (Verdict.HOLDS, 545)
     assert result.never_enabled == ("take_over", "on_prepare", "on_promise")
 

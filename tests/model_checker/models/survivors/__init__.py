@@ -90,7 +90,8 @@ def _mutate(
 ) -> list[Mutant]:
     options = {key: value for key, value in size.items() if key in _OPTIONS}
     model = catalogue.model_class(name)(**{key: value for key, value in size.items() if key not in _OPTIONS})
-    report = mutate(model, select=select, workers=jobs, **options)
+    # At a small size, some properties and steps have no use.
+    report = mutate(model, select=select, workers=jobs, allow_vacuous=True, **options)
     report.original.check()
     return list(report.mutants)
 
