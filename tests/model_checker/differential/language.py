@@ -73,8 +73,8 @@ def sum_seen(scope: Scope, node: NodeIndex) -> int:
 
 @construct(Number)
 def first_mark(scope: Scope, node: NodeIndex) -> int:
-    """Starts to iterate over a set with a universe."""
-    return next(iter(scope[node].marks), 0)
+    """Starts to iterate over a set with a universe. The oracle knows one order, so that must not matter."""
+    return int(next(iter(scope[node].marks), None) is not None)
 
 
 @construct(Number)

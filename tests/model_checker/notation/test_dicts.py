@@ -618,7 +618,7 @@ def test_a_direct_run_notices_any_change_to_a_container_in_a_dict(change):
             change(self)
             require(is_enabled)
 
-    result = explore(Nested(), direct="on", depth=1, audit="none")
+    result = explore(Nested(), direct="on", depth=1, audit="none", auto_walks=False)
     assert result.levels == (1, 1)
     assert [(cost.direct_runs > 0, cost.tracked_runs) for cost in result.profile] == [(True, 0)]
 
