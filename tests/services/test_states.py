@@ -106,7 +106,10 @@ class Leases(Design):
 
 
 def count(model, **options):
-    result = explore(model, audit="none", auto_walks=False, **options)
+    """Only counts matter here: a spare worker may wait forever, and Kafka's group skips the first record."""
+    result = explore(
+        model, audit="none", auto_walks=False, deadlock=False, accept="skipped-records:s1", **options
+    )
     assert result.verdict is Verdict.HOLDS
     return result.states, result.transitions
 

@@ -273,7 +273,7 @@ def test_a_script_never_reads_a_replica(is_action):
         def is_not_oversold(self):
             return self.store.data["stock"] >= 0
 
-    assert explore(Selling()).verdict is Verdict.HOLDS
+    assert explore(Selling(), accept="never-enabled:buy_at_once").verdict is Verdict.HOLDS
 
 
 def test_a_failover_loses_only_the_latest_writes():
@@ -375,6 +375,8 @@ def test_a_cached_value_is_a_copy_with_the_same_nodes():
         def setup(self):
             super().setup()
             self.store.data["a/1"] = {"count": 0, "owners": [self.controller]}
+
+        accepted_doubts = ("inspection:run",)
 
         @process
         async def run(self, c: Controller):

@@ -288,7 +288,7 @@ class Unimplemented:
 def test_an_adapter_whose_state_never_changes_is_undecided_unless_its_guards_are_compared() -> None:
     with pytest.raises(DscheckError, match="nothing that was compared ever changed"):
         conforms(Labelled(), Unimplemented, steps=3)
-    conforms(Labelled(), type("Guarded", (Lock,), {"state": Unimplemented.state}), steps=3)
+    conforms(Labelled(), type("Guarded", (Lock,), {"state": Unimplemented.state}), steps=3, budget=150)
 
 
 class Jobs(Model):

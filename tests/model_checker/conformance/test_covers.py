@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+from functools import partial
 from typing import Any, NamedTuple
 
 import pytest
@@ -188,7 +189,14 @@ class GridAdapter:
         return {"x": self.x, "y": self.y}
 
 
+@pytest.fixture
+def usual_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The default budget follows Hypothesis's `max_examples`, which the tiers of tests lower."""
+    monkeypatch.setattr("dscheck.testing.conformance.settings", partial(settings, max_examples=50))
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("usual_budget")
 def test_small_model_is_covered_at_any_depth() -> None:
     class Stumbling(GridAdapter):
         def up(self) -> None:
@@ -200,6 +208,7 @@ def test_small_model_is_covered_at_any_depth() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("usual_budget")
 def test_missed_paths_are_a_doubt_unless_the_user_has_chosen_the_length() -> None:
     class Long(BoundedCounter):
         @bound
@@ -266,9 +275,10 @@ def test_pass_outside_pytest_prints_its_account(capsys) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("usual_budget")
 def test_default_budget_follows_the_settings_of_hypothesis() -> None:
     summary = summarise(model_class("two_phase_commit")(nodes=4), TwoPhaseCommitAdapter)
-    assert f"transitions (beyond the budget of {10 * settings().max_examples:,} steps" in summary
+    assert "transitions (beyond the budget of 500 steps" in summary
 
 
 class TwoPhaseCommitAdapter:

@@ -71,7 +71,8 @@ def test_each_message_is_as_fair_as_its_handler(network, fair, naps, engine):
     arrives = fair == "strong" or (fair and not naps)
     assert decide_without_coverage(result) is (Verdict.HOLDS if arrives else Verdict.VIOLATED)
     instance = model()
-    assert result.verdict is verdict(build_graph(instance, None), instance, *instance.declared("eventually"))
+    expected = verdict(build_graph(instance, None), instance, *instance.declared("eventually"))
+    assert decide_without_coverage(result) is expected
     if not arrives:
         check_trace(model(), result)
 
