@@ -295,7 +295,7 @@ def test_a_property_that_was_not_tested_is_undecided():
     assert verdicts["constant"] == "undecided: vacuous: it reads no variable"
     assert verdicts["fills"] == "undecided: the goal of fills holds in no state within the bound"
     assert verdicts["not_negative"] == "holds: within its bound, in all 3 states"
-    assert explore(Untested(), keep_going=True).exit_code == 3
+    assert explore(Untested(), keep_going=True).exit_code == 1  # for fits_buffer
     assert "constant" in list_with(explore(Untested(), keep_going=True, allow_vacuous=True), Verdict.HOLDS)
 
 
