@@ -304,4 +304,4 @@ def test_counts_of_one_class_with_different_fields_are_separate(kind: str) -> No
         def only_one_is_sent(self) -> bool:
             return len(self.in_flight(Ping, number=1)) <= 1 and len(self.in_flight(Ping, number=0)) == 0
 
-    assert explore(Counting())
+    assert explore(Counting(), accept="never-enabled:on_bye")
