@@ -722,10 +722,6 @@ class Search:
         """Look for a finite path that violates a formula, in a search that has stopped with "states"."""
     def state(self, index: int) -> list[int]:
         """Return the slot values of a stored state."""
-    def list_states(self, count: int) -> list[list[int]]:
-        """Return the first states. This is much faster than a call of `state` for each."""
-    def list_edges(self, count: int) -> list[list[tuple[int, int]]]:
-        """Return the tree and the target of each step from each of the first states."""
     def find_uncovered(self, trees: list[int], start: int, end: int) -> int | None:
         """Return the first stored state in a range in which one of these trees lacks a footprint."""
     def may_contain(self, state: list[int]) -> bool:
@@ -744,6 +740,46 @@ class Search:
         """
     def successors(self, index: int) -> list[tuple[int, list[int], int]]:
         """Return (tree, picks, target index) for each step from a stored state to another stored state."""
+
+@final
+class ProcessSteps:
+    """The graph of a search without symmetry reduction, with the steps of each process: its *moves*.
+
+    A process is a position in `processes`, and its *code* the value of its slot. A move has an *effect* if it
+    changes the data. A process *gets on* in a state if it has one of the codes `done` or a move with an
+    effect, or if a limit or a bound hides the state's steps.
+    """
+
+    @staticmethod
+    def build(
+        search: Search,
+        *,
+        is_finished: bool,
+        processes: list[int],
+        data: list[int],
+        messages: list[int],
+        owners: list[list[int]],
+        seconds: float | None = None,
+        memory: int | None = None,
+    ) -> ProcessSteps | None:
+        """Return None at a limit. `owners` has the processes of each tree, and the other lists have slots."""
+    def __len__(self) -> int: ...
+    def get_code(self, process: int, state: int) -> int: ...
+    def list_codes(self, process: int) -> set[int]: ...
+    def is_terminal(self, state: int) -> bool: ...
+    def has_move(self, process: int, state: int) -> bool: ...
+    def list_move_kinds(self, process: int) -> set[tuple[int, int, bool, bool]]:
+        """Return the codes before and after each move, whether it has an effect, and whether it sends."""
+    def list_woken_codes(self, waiter: int, waker: int) -> set[int]:
+        """Return the codes at which `waiter` has no move until a move of `waker` gives it one."""
+    def list_changes(self, process: int, slots: list[int]) -> list[tuple[int, int]]:
+        """Return the states around one move with an effect, for each pair of their values in these slots."""
+    def list_dead_ends(self, process: int, done: list[int]) -> list[list[int]]:
+        """Return the strongly connected components that no step leaves, and in which it never gets on."""
+    def list_stuck_states(self, process: int, done: list[int], resting: list[int]) -> list[int]:
+        """Return the states that reach neither one in which it gets on, nor one of `resting`."""
+    def list_unable(self, goals: list[int]) -> list[int]:
+        """Return the states that reach none of these."""
 
 # -- symbolic state sets
 

@@ -72,7 +72,7 @@ mod _engine {
         linearizability::search::{LinearizationReport, Operations, Prefix, SequentialReport, StepCache},
         linearizability::values::{ValueNumbers, have_same_key},
         linearizability::versioned_kv::{InvalidCallError, StoreConflict, StoreHistory},
-        liveness::{LivenessReport, accepts_only_by_prefixes},
+        liveness::{LivenessReport, ProcessSteps, accepts_only_by_prefixes},
         monitors::LinearizabilityMonitor,
         rules::{Contradiction, Rules},
         search::{Report, Search, read_background_seconds, read_level_sizes, read_parallel_seconds},

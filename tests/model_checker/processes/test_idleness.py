@@ -25,7 +25,7 @@ from dscheck import (
     var,
 )
 from dscheck.checker.search.lint import idleness
-from dscheck.checker.traces import process_graph
+from dscheck.checker.traces.process_graph import ProcessGraph
 from support.doubts import list_doubts, name_doubts
 
 pytestmark = pytest.mark.slow
@@ -366,8 +366,8 @@ def test_python_runs_for_distinct_values_and_not_for_each_state(monkeypatch, is_
 
 
 def test_without_the_graph_a_doubtful_wait_is_reported(monkeypatch):
-    monkeypatch.setattr(process_graph, "MAX_STATES", 5)
-    assert name_doubts(explore(WaitsInHelper())) == ("stuck:work",)
+    monkeypatch.setattr(ProcessGraph, "build", lambda *_, **__: None)
+    assert name_doubts(explore(WaitsInHelper())) == ("stuck:work", "stuck-unchecked")
 
 
 @pytest.mark.parametrize("level", ["info", "warning", "error"])

@@ -32,7 +32,6 @@ from dscheck import (
 )
 from dscheck.checker.search.lint import stuck
 from dscheck.checker.search.long_calls import LongCalls
-from dscheck.checker.traces import process_graph
 from dscheck.common.user_frames import library_folders
 from support.doubts import list_doubts, name_doubts
 
@@ -107,14 +106,36 @@ def test_keep_going_checks_the_properties_too():
 
 
 @pytest.mark.slow
-def test_a_large_search_lists_what_it_has_not_examined(monkeypatch):
-    monkeypatch.setattr(stuck, "USUAL_STATES", 3)
-    assert explore(Transfers()).verdict is Verdict.VIOLATED
-    result = explore(Ticks())
-    assert (result.verdict, result.account.left_out[0].name) == (Verdict.HOLDS, "stuck-unchecked")
-    assert explore(Ticks(), strict=True).verdict is Verdict.VIOLATED
-    monkeypatch.setattr(process_graph, "MAX_STATES", 3)
-    assert name_doubts(explore(Ticks(), strict=True)) == ("stuck-unchecked",)
+@pytest.mark.parametrize("is_ordered", [False, True])
+def test_the_verdict_does_not_depend_on_the_size(is_ordered):
+    class Busy(Transfers):
+        wheels: list[int] = var([0] * 4)
+
+        @action
+        def turn(self, wheel: Literal[0, 1, 2, 3]):
+            self.wheels[wheel] = (self.wheels[wheel] + 1) % 10
+
+        @process
+        def transfer(self, order: Literal["ab", "ba"]):
+            for account in sorted(order) if is_ordered else order:
+                require(account not in self.held)
+                self.held.add(account)
+                yield
+            self.held.clear()
+
+    result = explore(Busy())
+    assert result.states > 50_000
+    assert result.verdict is (Verdict.HOLDS if is_ordered else Verdict.VIOLATED)
+
+
+@pytest.mark.slow
+def test_a_graph_that_is_too_large_is_a_doubt(monkeypatch):
+    assert explore(Ticks(), engine="symbolic").verdict is Verdict.VIOLATED
+    monkeypatch.setattr(stuck, "MAX_STATES", 3)
+    assert explore(Ticks()).verdict is Verdict.VIOLATED
+    result = explore(Ticks(), engine="symbolic")
+    assert (result.verdict, name_doubts(result)) == (Verdict.UNDECIDED, ("stuck-unchecked",))
+    assert "engine='explicit'" in result.account.doubts[0].remedy.replace('"', "'")
 
 
 @pytest.mark.slow
@@ -134,7 +155,7 @@ def test_a_bound_or_an_ends_method_may_end_a_run():
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("direct", ["off", "on"])
-def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct, monkeypatch):
+def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct):
     class Ticking(Base):
         @action
         def tick(self):
@@ -152,8 +173,6 @@ def test_a_position_that_is_never_left_is_reported_although_others_go_on(direct,
     line = Ticking.wait.__code__.co_firstlineno
     wait = f"line {line + 2} in wait, called from line {line + 7}, and requires `self.x == value`"
     assert wait in explore(Ticking(), direct=direct).finding.reasons[0].condition
-    monkeypatch.setattr(stuck, "USUAL_STATES", 1)
-    assert wait in explore(Ticking(), direct=direct).account.obstacle
 
 
 class Client(Node):

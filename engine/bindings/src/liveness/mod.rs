@@ -7,10 +7,14 @@
 //! 2. It checks the properties in order, up to the first that has a counterexample.
 //! 3. For a property that holds, it collects evidence of whether it holds only vacuously, as it would if
 //!    there were never a request.
+//!
+//! `processes` builds the same graph for the check for stuck processes.
 
+mod processes;
 mod question;
 mod report;
 
+pub use processes::ProcessSteps;
 pub use question::{Question, accepts_only_by_prefixes};
 pub use report::LivenessReport;
 
@@ -19,7 +23,9 @@ use std::time::Instant;
 use dscheck_model::liveness::{
     self, Alphabet, Counterexample, Factors, Fairness, Labels, Product, Property, StateGraph,
 };
-use dscheck_model::search::{BreadthFirst, SearchError, SearchOptions, Session, build_state_graph};
+use dscheck_model::search::{
+    BreadthFirst, SearchError, SearchOptions, Session, Stuttering, build_state_graph,
+};
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::components::FilteredGraph;
 use dscheck_util::memory::can_map;
@@ -61,7 +67,7 @@ pub fn check(
     let graph_or_limit = search.in_session(py, options, progress, |session, search| {
         let search =
             search.as_ref().ok_or("only breadth_first keeps the states that liveness checking needs")?;
-        match LabelledGraph::build(session, search, scope, &predicates) {
+        match LabelledGraph::build(session, search, scope, &predicates, Stuttering::Dropped) {
             Ok(labelled) => Ok(Ok(labelled)),
             Err(SearchError::Stop(limit)) => Ok(Err(limit)),
             Err(SearchError::Failure(error)) => Err(error),
@@ -126,6 +132,7 @@ impl LabelledGraph {
         search: &BreadthFirst,
         scope: Scope,
         predicates: &[u32],
+        stuttering: Stuttering,
     ) -> Result<LabelledGraph, SearchError> {
         // The graph needs all states in memory. But a paused search can resume only if the states that it has
         // moved to disk stay there.
@@ -141,8 +148,13 @@ impl LabelledGraph {
                 as u32;
         let first_unlabelled = progress.checked as u32;
         let step_count = progress.tally.transitions as usize;
-        let (graph, labels) =
-            build_state_graph(session, (first_unexpanded, first_unlabelled), step_count, predicates)?;
+        let (graph, labels) = build_state_graph(
+            session,
+            (first_unexpanded, first_unlabelled),
+            step_count,
+            predicates,
+            stuttering,
+        )?;
         let depth_ends = progress.ends.iter().map(|&end| end as u32).collect();
         Ok(LabelledGraph { graph, labels, first_unlabelled, depth_ends })
     }

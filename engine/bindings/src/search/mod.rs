@@ -247,23 +247,6 @@ impl Search {
         self.with_data(|data| Ok(data.search_containing(index)?.backend.values(&data.space, index)))
     }
 
-    fn list_states(&self, count: u64) -> PyResult<Vec<Vec<u32>>> {
-        self.with_data(|data| {
-            let values = |index| Ok(data.search_containing(index)?.backend.values(&data.space, index));
-            (0..count).map(values).collect()
-        })
-    }
-
-    fn list_edges(&self, count: u32) -> PyResult<Vec<Vec<(u32, u32)>>> {
-        self.with_data(|data| {
-            let edges = |index: u32| {
-                check_stored(index.into(), data.space.store.len() as u64)?;
-                Ok(data.space.successors(index).into_iter().map(|(tree, _, target)| (tree, target)).collect())
-            };
-            (0..count).map(edges).collect()
-        })
-    }
-
     fn find_uncovered(&self, trees: Vec<u32>, start: u64, end: u64) -> PyResult<Option<u64>> {
         self.with_data(|data| {
             let rules = data.space.read_rules();

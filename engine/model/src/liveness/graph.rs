@@ -13,8 +13,8 @@ use std::ops::Range;
 
 use dscheck_util::components::FilteredGraph;
 
-/// Numbered states and steps. A step that changes nothing is left out. A step can still lead to its own
-/// source, if the model's `@view` merges the two states.
+/// Numbered states and steps. A step that changes nothing is left out, unless the graph was built with
+/// `Stuttering::Kept`. A step can also lead to its own source if the model's `@view` merges the two states.
 pub struct StateGraph {
     /// The first step of each state, followed by the total number of steps.
     offsets: Vec<u32>,

@@ -14,7 +14,7 @@
 //!
 //! The entry points are `check_property` for the first two, and `check_formula` for the third. If a property
 //! holds in a search with bounds, `vacuity` finds out whether the search exercised it at all. `oracle_tests`
-//! compares the algorithms with their definitions.
+//! compares the algorithms with their definitions. `processes` serves the check for stuck processes.
 
 mod automaton;
 mod fairness;
@@ -24,6 +24,7 @@ mod lasso;
 mod oracle_tests;
 mod pending;
 mod prefixes;
+mod processes;
 mod product;
 mod region;
 mod stuck;
@@ -35,6 +36,7 @@ pub use graph::{GOAL, Labels, StateGraph};
 pub use lasso::Lasso;
 pub use pending::FixedForm;
 pub use prefixes::{BadPrefix, find_bad_prefix};
+pub use processes::{MoveKind, ProcessGraph, ProcessSlots};
 pub use product::{AcceptedRun, Factors, Product};
 pub use stuck::StuckStates;
 pub use vacuity::{Evidence, collect_evidence};

@@ -32,15 +32,24 @@ pub fn find_stuck_states(
 }
 
 /// Returns the states without a path to a target.
-///
-/// All states of a strongly connected component reach the same states. The components come in reverse
-/// topological order, each after those that it leads to, so one pass suffices.
 pub fn find_states_not_reaching(
     graph: &StateGraph,
     is_target: impl Fn(u32) -> bool,
     budget: &Budget,
 ) -> Result<Vec<u32>, StopReason> {
-    let components = Components::find(graph, budget)?;
+    list_states_not_reaching(graph, &Components::find(graph, budget)?, is_target, budget)
+}
+
+/// Does the same, given the components of the graph.
+///
+/// All states of a strongly connected component reach the same states. The components come in reverse
+/// topological order, each after those that it leads to, so one pass suffices.
+pub fn list_states_not_reaching(
+    graph: &StateGraph,
+    components: &Components,
+    is_target: impl Fn(u32) -> bool,
+    budget: &Budget,
+) -> Result<Vec<u32>, StopReason> {
     let mut can_reach = vec![false; graph.len()];
     for component in components.groups(0) {
         budget.tick(component.len() as u64)?;

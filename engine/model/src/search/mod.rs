@@ -55,6 +55,6 @@ pub use refinement::Refinement;
 pub use report::{Report, Termination, TraceStep};
 pub use session::{Host, ModelRole, Progress, SearchError, SearchOptions, Session};
 pub use space::StateSpace;
-pub use transitions::build_state_graph;
+pub use transitions::{Stuttering, build_state_graph};
 pub use views::ViewKey;
 pub use walks::{LivenessProperty, RandomWalks, Simulation, WalkLimits};

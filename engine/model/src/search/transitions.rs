@@ -2,7 +2,7 @@
 //!
 //! The search stores no edges, to save memory. `build_state_graph` therefore expands every stored state
 //! again, in parallel, and looks up the number of each successor. An edge also names its tree, which
-//! determines its fairness. A step that changes nothing gets no edge. One that local steps undo gets an edge
+//! determines its fairness. A step that changes nothing usually gets no edge. One that local steps undo gets an edge
 //! to its own state, since it satisfies its fairness.
 //!
 //! The same pass computes the labels of each state: for each liveness property, whether its goal and its
@@ -37,6 +37,13 @@ use crate::rules::Leaf;
 /// The number of blocks that run before their results are merged.
 const BLOCKS_PER_MERGE: usize = 64;
 
+/// Whether a step that changes nothing gets an edge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stuttering {
+    Dropped,
+    Kept,
+}
+
 /// Returns the graph of the stored states, and the labels of each tree in `label_trees`, which are the
 /// liveness properties.
 ///
@@ -48,6 +55,7 @@ pub fn build_state_graph(
     (expanded, checked): (u32, u32),
     steps: usize,
     label_trees: &[u32],
+    stuttering: Stuttering,
 ) -> Result<(StateGraph, Vec<Labels>), SearchError> {
     let states = session.space.store.len() as u32;
     // With symmetry reduction, `steps` counts the steps of all states of each orbit.
@@ -65,7 +73,8 @@ pub fn build_state_graph(
         let end = states.min(start.saturating_add(BLOCKS_PER_MERGE as u32 * BLOCK_STATES));
         let starts = (start..end).step_by(BLOCK_STATES as usize);
         let mut blocks: Vec<GraphBlock> = starts
-            .map(|from| GraphBlock::new(from..end.min(from + BLOCK_STATES), expanded, checked, label_trees))
+            .map(|from| from..end.min(from + BLOCK_STATES))
+            .map(|range| GraphBlock::new(range, (expanded, checked), label_trees, stuttering))
             .collect();
         session.run_to_completion(&mut blocks)?;
         for block in blocks {
@@ -92,6 +101,7 @@ struct GraphBlock<'a> {
     expanded: u32,
     checked: u32,
     label_trees: &'a [u32],
+    stuttering: Stuttering,
     /// The number of edges of each finished state.
     degrees: Vec<u32>,
     /// The target of each edge, except those that are still in `waiting`.
@@ -111,13 +121,19 @@ struct GraphBlock<'a> {
 }
 
 impl GraphBlock<'_> {
-    fn new(range: Range<u32>, expanded: u32, checked: u32, label_trees: &[u32]) -> GraphBlock<'_> {
+    fn new(
+        range: Range<u32>,
+        (expanded, checked): (u32, u32),
+        label_trees: &[u32],
+        stuttering: Stuttering,
+    ) -> GraphBlock<'_> {
         GraphBlock {
             next: range.start,
             range,
             expanded,
             checked,
             label_trees,
+            stuttering,
             degrees: Vec::new(),
             targets: Vec::new(),
             trees: Vec::new(),
@@ -179,8 +195,8 @@ impl GraphBlock<'_> {
             expander.for_each_outcome(tree, |_, outcome| outcomes.push(outcome));
             for &outcome in &outcomes {
                 let root = match expander.apply_merged(context.snapshot, outcome) {
-                    Ok(None) => continue,
-                    Ok(Some(Target::Same)) => context.snapshot.store.root(state),
+                    Ok(None) if self.stuttering == Stuttering::Dropped => continue,
+                    Ok(None | Some(Target::Same)) => context.snapshot.store.root(state),
                     Ok(Some(target)) => match expander.canonicalize(context.snapshot, target).0 {
                         Target::Same => continue,
                         Target::Root(root) => root,
@@ -243,6 +259,11 @@ impl Task for GraphBlock<'_> {
     }
 
     fn restart(&mut self) {
-        *self = GraphBlock::new(self.range.clone(), self.expanded, self.checked, self.label_trees);
+        *self = GraphBlock::new(
+            self.range.clone(),
+            (self.expanded, self.checked),
+            self.label_trees,
+            self.stuttering,
+        );
     }
 }

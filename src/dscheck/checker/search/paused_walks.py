@@ -75,7 +75,9 @@ class _PausingExploration(WalkExploration):
 
         assert self._search is not None
         walk = self._walk_to_dead_end
-        check = StuckCheck(self._system, self._request, self._search, report, False, None, walk)
+        check = StuckCheck(
+            self._system, self._request, self._search, report, False, False, self._budget, walk
+        )
         return check.run().finding is not None
 
     def check_precision(self, budget: Budget) -> None:

@@ -233,14 +233,14 @@ class FinishedSearch:
             return _INTERRUPTED
 
     def _check_stuck(self, report: Report | SymbolicReport) -> stuck.StuckResult:
-        is_plain = self.request.disk is None and self.quotient is None and not self.system.merges_steps
         check = stuck.StuckCheck(
             self.system,
             self.request,
             self._get_store(report),
             report,
-            has_graph=is_plain and self._build_graph(report) is not None,
-            seconds=self.budget.seconds_left,
+            has_graph=self._build_graph(report) is not None,
+            is_symmetric=bool(self.reduction.classes),
+            budget=self.budget,
             walk_to_dead_end=self.walk_to_dead_end,
         )
         try:

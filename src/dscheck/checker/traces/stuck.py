@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.processes.endings import is_down_or_idle, list_servers
 from dscheck.checker.traces.finding import STUCK, Finding, Reason, name_progress
-from dscheck.checker.traces.process_graph import MAX_STATES, ProcessGraph, search_unreduced
+from dscheck.checker.traces.process_graph import ProcessGraph, search_unreduced
 from dscheck.checker.traces.stopped_steps import list_disabled_steps
 from dscheck.common.errors import DscheckError
 from dscheck.common.syntax import list_syntax
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 _MAX_NAMED: Final = 4
+_MAX_REPLAYED_STATES: Final = 300_000
 
 
 def list_waiting(system: System, state: State) -> dict[ProcessPlace, Paused]:
@@ -80,20 +81,22 @@ def reproduce_stuck(system: System, state: State, name: str) -> Finding | None:
     place = next((one for one in list_waiting(system, state) if name_progress(one) == name), None)
     if place is None:
         return None
-    search, report = search_unreduced(system, [state], states=MAX_STATES)
+    search, report = search_unreduced(system, [state], states=_MAX_REPLAYED_STATES)
     if report.finding is not None:
         return None
-    graph = ProcessGraph(system, search, report)
-    moves = graph.moves[place]
+    too_large = DscheckError(f"too many states are reachable for a replay to check the {name}: search again")
+    if (graph := ProcessGraph.build(system, search, report)) is None:
+        raise too_large
+    moves = graph.list_moves(place)
     if any(move.has_effect for move in moves):
         return None
     ends = system.trees("ends") if has_own_ends(system) else []
-    for later in graph.states:
+    for later in map(graph.read_state, range(len(graph))):
         is_intended = bool(ends) and all(system.run_in(tree, later).result for tree in ends)
         if is_intended or place not in list_waiting(system, later):
             return None
     if report.stop != "exhausted":
-        raise DscheckError(f"too many states are reachable for a replay to check the {name}: search again")
+        raise too_large
     return explain_stuck(system, state, {place: bool(moves)})
 
 

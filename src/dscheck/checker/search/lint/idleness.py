@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator
 from functools import cache, partial
+from itertools import permutations
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck.checker.notation.processes.endings import (
@@ -50,51 +51,43 @@ class Idleness:
         self._model = model = graph.system.model
         self._processes, self._servers = model.layout.processes.places, list_servers(model)
         self._round_starts = cache(self._find_round_starts)
-        self._wakes_other = cache(self._wakes_other_instance)
-        self._bounds = _CachedTest(graph, partial(self._test_all, "bound"))
-        self._ends = (
-            _CachedTest(graph, partial(self._test_all, "ends")) if has_own_ends(graph.system) else None
-        )
+        self._woken_locations = cache(self._find_woken_locations)
+        self._ends = _CachedTest(self._test_ends) if has_own_ends(graph.system) else None
 
     def list_stuck_states(self, place: ProcessPlace) -> set[int]:
         """Return the states from which an instance never again changes anything, finishes or is idle."""
         graph = self._graph
-        codes, locations = graph.list_codes(place), graph.list_locations(place)
-        done = [index for index, code in enumerate(codes) if not locations[code]]
-        working = [move.source for move in graph.moves[place] if move.has_effect]
-        enabled = {move.source for move in graph.moves[place]}
-        evident_idleness = _CachedTest(graph, partial(self._test_idleness, place))
+        evident_idleness = _CachedTest(partial(self._test_idleness, place))
         rests: dict[tuple[int, bool], bool] = {}  # by the instance's value, and whether it has a step
 
         def may_rest(index: int) -> bool:
-            if self._ends is not None and self._ends.evaluate(index):
+            state = graph.read_state(index)
+            if self._ends is not None and self._ends.evaluate(state):
                 return True
-            if (is_idle := evident_idleness.evaluate(index)) is not None:
+            if (is_idle := evident_idleness.evaluate(state)) is not None:
                 return is_idle
-            if done:
+            if graph.may_finish(place):
                 return False
-            if (key := (codes[index], index in enabled)) not in rests:
+            has_move = graph.has_move(place, index)
+            if (key := (graph.get_code(place, index), has_move)) not in rests:
                 is_at_start = self._is_at_round_start(place, index)
-                rests[key] = is_at_start and (index in enabled or self._awaits_work(place, index))
+                rests[key] = is_at_start and (has_move or self._awaits_work(place, index))
             return rests[key]
 
-        # The last states come first, since they decide their predecessors.
-        unable = graph.list_unable([*done, *working, *range(graph.expanded, len(graph.states))])
-        has_bounds = bool(self._system.trees("bound"))
-        for index in sorted(unable, reverse=True):
-            if index in unable and (may_rest(index) or (has_bounds and not self._bounds.evaluate(index))):
-                graph.remove_able(index, unable)
-        return unable
+        # Every state leads to a component that no step leaves, so one state of each decides most models.
+        first_rests = [next(filter(may_rest, states), None) for states in graph.list_dead_ends(place)]
+        if None not in first_rests:
+            return set()
+        resting = [index for index in first_rests if index is not None]
+        resting += filter(may_rest, graph.list_stuck_states(place, resting))
+        return set(graph.list_stuck_states(place, resting))
 
     def is_uncertain(self, place: ProcessPlace, index: int) -> bool:
         """Return whether an instance without a step counts as stuck only since it releases what it awaits."""
         graph = self._graph
-        if self._test_idleness(place, graph.states[index]).result is not None:
+        if self._test_idleness(place, graph.read_state(index)).result is not None or graph.may_finish(place):
             return False
-        may_finish = not all(graph.list_locations(place).values())
-        return (
-            not may_finish and self._is_at_round_start(place, index) and not self._awaits_lock(place, index)
-        )
+        return self._is_at_round_start(place, index) and not self._awaits_lock(place, index)
 
     def _test_idleness(self, place: ProcessPlace, state: State) -> _Tested:
         """The result is None unless this state alone shows whether the instance is idle."""
@@ -106,9 +99,9 @@ class Idleness:
                 is_idle = False
         return _Tested(is_idle, find_read_slots(self._system, run.path))
 
-    def _test_all(self, kind: str, state: State) -> _Tested:
+    def _test_ends(self, state: State) -> _Tested:
         runs = []
-        for tree in self._system.trees(kind):
+        for tree in self._system.trees("ends"):
             runs.append(self._system.run_in(tree, state))
             if runs[-1].leaf != 1:
                 break
@@ -134,19 +127,12 @@ class Idleness:
         graph, instances = self._graph, self._list_instances(process)
         following: defaultdict[Location, set[Location]] = defaultdict(set)
         with_effect, without_sending = set(), set()
-        for place in instances:
-            codes, locations = graph.list_codes(place), graph.list_locations(place)
-            kinds = {
-                (codes[move.source], codes[move.target], move.has_effect, graph.sends(move))
-                for move in graph.moves[place]
-            }
-            for before, after, has_effect, sends in kinds:
-                edge = locations[before], locations[after]
-                following[edge[0]].add(edge[1])
-                if has_effect:
-                    with_effect.add(edge)
-                if not sends:
-                    without_sending.add(edge)
+        for move in (move for place in instances for move in graph.list_moves(place)):
+            following[move.source].add(move.target)
+            if move.has_effect:
+                with_effect.add((move.source, move.target))
+            if not move.sends:
+                without_sending.add((move.source, move.target))
         quiet = {
             one: {other for other in others if (one, other) not in with_effect}
             for one, others in following.items()
@@ -180,28 +166,22 @@ class Idleness:
         stacks = self._list_guarded(place, index)
         if not stacks:
             return True
-        if self._wakes_other(self._processes[place], self._graph.get_location(place, index)):
+        if self._graph.get_location(place, index) in self._woken_locations(self._processes[place]):
             return False
         return any(one.running.awaits_future for one in stacks) or not self._may_enable_guard(place, index)
 
-    def _wakes_other_instance(self, process: Process, location: Location) -> bool:
-        """Return whether a step of a process ever ends the wait of another instance at this location."""
-        graph, instances = self._graph, self._list_instances(process)
-        for waiter in instances:
-            enabled = {move.source for move in graph.moves[waiter]}
-            moves = (move for other in instances if other is not waiter for move in graph.moves[other])
-            for move in moves:
-                is_woken = move.source not in enabled and move.target in enabled
-                if is_woken and graph.get_location(waiter, move.source) == location:
-                    return True
-        return False
+    def _find_woken_locations(self, process: Process) -> set[Location]:
+        """Return where a step of a process may end the wait of another instance of it."""
+        pairs = permutations(self._list_instances(process), 2)
+        return {location for pair in pairs for location in self._graph.list_woken_locations(*pair)}
 
     def _may_enable_guard(self, place: ProcessPlace, index: int) -> bool:
         """Return whether one of its own steps would end its wait, if it were waiting at the same time."""
         if self._model.layout.links is not None:  # its locals cannot be moved to another state
             return False
         graph, system, trees = self._graph, self._system, self._graph.list_trees(place)
-        kept = {slot: graph.states[index][slot] for slot in (graph.slots[place], *graph.fault_slots)}
+        waiting = graph.read_state(index)
+        kept = {slot: waiting[slot] for slot in (graph.slots[place], *graph.fault_slots)}
 
         def test_guard(state: State) -> _Tested:
             """Try the next step of the waiting instance with the variables of another state."""
@@ -211,10 +191,21 @@ class Idleness:
                 any(run.leaf != DISABLED for run in runs), _list_read_slots(system, runs) - {*kept}
             )
 
-        holds = _CachedTest(graph, test_guard).evaluate
-        moves = (move for move in graph.moves[place] if move.has_effect)
+        guard = _CachedTest(test_guard)
+
+        def holds(other: int) -> bool | None:
+            return guard.evaluate(graph.read_state(other))
+
+        # Steps that agree in the slots that the guard reads are alike. Trying some may show further slots.
+        slots = None
         try:
-            return any(holds(move.target) and not holds(move.source) for move in moves)
+            while slots != guard.read_slots:
+                slots = guard.read_slots
+                if any(
+                    holds(after) and not holds(before) for before, after in graph.list_changes(place, slots)
+                ):
+                    return True
+            return False
         except ModelError:  # such a state need not be reachable
             return True
 
@@ -228,15 +219,19 @@ class _Tested(NamedTuple):
 class _CachedTest:
     """A test of states that runs only once for each combination of the values that it reads."""
 
-    def __init__(self, graph: ProcessGraph, test: Callable[[State], _Tested]) -> None:
-        self._states, self._test = graph.states, test
+    def __init__(self, test: Callable[[State], _Tested]) -> None:
+        self._test = test
         self._results: dict[
             frozenset[int], tuple[Callable[[State], Hashable], dict[Hashable, bool | None]]
         ] = {}
         """For the slots that a run has read: a function that gets their values, and the results by those."""
 
-    def evaluate(self, index: int) -> bool | None:
-        state = self._states[index]
+    @property
+    def read_slots(self) -> frozenset[int]:
+        """Those that any run has read so far."""
+        return frozenset().union(*self._results)
+
+    def evaluate(self, state: State) -> bool | None:
         for project, results in self._results.values():
             if (values := project(state)) in results:
                 return results[values]

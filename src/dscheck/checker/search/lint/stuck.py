@@ -11,8 +11,7 @@ runs all end. Otherwise the state graph is needed, since the process may be idle
     it is stuck                                                   a violation
     it is stuck, but a larger budget of faults might free it      a doubt
     it waits for what may be a lock, or a queue of work           a doubt
-    there is a suspect in a loop, and the graph is too large      a doubt
-    there is no suspect, and the graph is too large               a row, which `strict` refuses
+    the graph is needed, and too large                            a doubt
 """
 
 from __future__ import annotations
@@ -24,23 +23,22 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.presentation import is_service
-from dscheck.checker.notation.processes.endings import is_idle, is_in_loop
+from dscheck.checker.notation.processes.endings import is_in_loop
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.slot import number_at, pad_state, state_at
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.lint.idleness import Idleness
-from dscheck.checker.search.lint.positions import list_known_values, list_reached_values
-from dscheck.checker.traces import process_graph
+from dscheck.checker.search.lint.positions import list_known_values
 from dscheck.checker.traces.fairness import iter_successors
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.process_graph import ProcessGraph, search_unreduced
 from dscheck.checker.traces.stuck import (
-    describe_guard,
     describe_wait,
     explain_stuck,
     has_own_ends,
     list_waiting,
 )
-from dscheck.common.account import Account, Doubt, Omission, name_doubt
+from dscheck.common.account import Account, Doubt, name_doubt
 from dscheck.common.errors import ModelError
 from dscheck.common.option_names import format_option
 
@@ -49,17 +47,18 @@ if TYPE_CHECKING:
 
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.nodes import Node
-    from dscheck.checker.notation.processes.instances import Process, ProcessPlace
-    from dscheck.checker.notation.processes.positions import Paused
+    from dscheck.checker.notation.processes.instances import ProcessPlace
     from dscheck.checker.rules.slot import State
     from dscheck.checker.search.diagnostics.coverage import StateStore
     from dscheck.checker.search.request import Request
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
+    from dscheck.common.limits import Budget
 
-USUAL_STATES: Final = 20_000
-"""A larger graph is built only to decide a suspect, or with `strict`."""
+MAX_STATES: Final = 5_000_000
+"""The limit of a second search, which the check needs if the first was symmetric, symbolic or distributed."""
+UNCHECKED: Final = "stuck-unchecked"
 ADVICE: Final = "if a run may end like that, write an @ends method"
 
 
@@ -78,8 +77,9 @@ class StuckCheck:
     store: StateStore
     report: Report | SymbolicReport
     has_graph: bool
-    """Whether `store` has all states and steps in memory, without a reduction."""
-    seconds: float | None
+    """Whether `store` is an explicit search on this machine, without symmetry reduction."""
+    is_symmetric: bool
+    budget: Budget
     walk_to_dead_end: Callable[[Report], list[EngineStep]]
     """Random walks store no paths, so this takes them again."""
     _doubts: dict[str, Doubt] = field(default_factory=dict)
@@ -88,16 +88,18 @@ class StuckCheck:
         has_suspect = self._has_suspect()
         if has_suspect and (found := self._check_suspect()):
             return found
-        left_out: tuple[Omission, ...] = ()
         if self.report.stop in ("exhausted", "depth") and (has_suspect or self._may_run_forever()):
-            if (graph := self._build_graph(has_suspect)) is None:
-                left_out = (_omit_graph(),)
-                self._check_positions()
+            for graph, is_exact in self._build_graphs():
+                idleness = Idleness(graph)
+                stuck = {place: _list_final_states(graph, place, idleness) for place in graph.slots}
+                if is_exact or not any(stuck.values()):
+                    self._doubts.clear()
+                    if found := self._explain_stuck_states(graph, idleness, stuck):
+                        return found
+                    break
             else:
-                self._doubts.clear()
-                if found := self._search_graph(graph):
-                    return found
-        return StuckResult(account=Account(left_out=left_out, untested=tuple(self._doubts.values())))
+                self._doubts.setdefault(UNCHECKED, self._doubt_size())
+        return StuckResult(account=Account(untested=tuple(self._doubts.values())))
 
     def _has_suspect(self) -> bool:
         """With its own @ends, the engine has reported each terminal state that is not allowed."""
@@ -116,33 +118,61 @@ class StuckCheck:
 
     # -- with the graph
 
-    def _build_graph(self, has_suspect: bool) -> ProcessGraph | None:
-        report = self.report
-        limit = process_graph.MAX_STATES if has_suspect or self.request.strict else USUAL_STATES
-        if report.states > limit:
-            return None
+    def _build_graphs(self) -> Iterator[tuple[ProcessGraph, bool]]:
+        """Yield the graph of the search, and then that of a second one without reductions.
+
+        Each comes with whether it has every step. If not, it can only show that no process is stuck.
+        """
+        system, store, report = self.system, self.store, self.report
         if self.has_graph:
-            assert isinstance(self.store, Search)
+            assert isinstance(store, Search)
             assert isinstance(report, Report)
-            return ProcessGraph(self.system, self.store, report)
-        system, search, report = self._search_again(limit)
-        return ProcessGraph(system, search, report) if report.stop in ("exhausted", "depth") else None
+            is_exact = not (system.merges_steps or system.model.declared(VIEW))
+            if (graph := self._build_graph(system, store, report)) is None:
+                return
+            yield graph, is_exact
+        if report.states <= MAX_STATES:
+            system, store, report = self._search_again(MAX_STATES)
+            if report.stop in ("exhausted", "depth") and (graph := self._build_graph(system, store, report)):
+                yield graph, True
+
+    def _build_graph(self, system: System, search: Search, report: Report) -> ProcessGraph | None:
+        seconds, memory = self.budget.seconds_left, self.request.memory
+        return ProcessGraph.build(system, search, report, seconds=seconds, memory=memory)
+
+    def _doubt_size(self) -> Doubt:
+        reason = "a process may be stuck while others go on; only the graph of all states shows that"
+        options = [
+            format_option(name, value)
+            for name, value, is_needed in (
+                ("engine", "explicit", self.request.engine != "explicit"),
+                ("symmetry", "off", self.is_symmetric),
+                ("merge_steps", "off", self.system.merges_steps),
+            )
+            if is_needed
+        ]
+        remedy = f"search with {' and '.join(options)}" if options else "give it more time and memory"
+        return Doubt(f"{reason}, and it is too large", f"{remedy}, or check a smaller size", name=UNCHECKED)
 
     def _search_again(self, states: int) -> tuple[System, Search, Report]:
         system = self.system
         if system.merges_steps:
             system = System(system.model, properties=(), surroundings=system.surroundings)
         system.disable_symmetry()
-        limits = {"depth": self.request.depth, "seconds": self.seconds, "memory": self.request.memory}
+        limits = {
+            "depth": self.request.depth,
+            "seconds": self.budget.seconds_left,
+            "memory": self.request.memory,
+        }
         return system, *search_unreduced(system, system.initial, states=states, **limits)
 
-    def _search_graph(self, graph: ProcessGraph) -> StuckResult | None:
+    def _explain_stuck_states(
+        self, graph: ProcessGraph, idleness: Idleness, stuck: Mapping[ProcessPlace, Mapping[int, bool]]
+    ) -> StuckResult | None:
         """Prefer a terminal state, and then the nearest."""
-        idleness = Idleness(graph)
-        stuck = {place: _list_final_states(graph, place, idleness) for place in graph.moves}
         tried: set[tuple[object, ...]] = set()
-        for index in sorted(set().union(*stuck.values()), key=lambda one: (one not in graph.terminal, one)):
-            state = graph.states[index]
+        for index in sorted(set().union(*stuck.values()), key=lambda one: (not graph.is_terminal(one), one)):
+            state = graph.read_state(index)
             here = {place: states[index] for place, states in stuck.items() if index in states}
             slots = (*graph.fault_slots, *(graph.slots[place] for place in here))
             if (
@@ -172,7 +202,7 @@ class StuckCheck:
         if certain := self._drop_doubtful(system, state_at(path, -1), outside_loops):
             return _conclude(system, path, certain)
         for place, paused in waiting.items():
-            reason = f"a run ends while {describe_wait(place, paused)}; only a small, finished search shows"
+            reason = f"a run ends while {describe_wait(place, paused)}; only the graph of all states shows"
             self._add_doubt(place, f"{reason} whether it is idle or stuck")
         return None
 
@@ -180,32 +210,11 @@ class StuckCheck:
         """The path is empty if a second search does not get there."""
         system, store, report = self.system, self.store, self.report
         if not isinstance(report, Report):
-            system, store, report = self._search_again(process_graph.MAX_STATES)
+            system, store, report = self._search_again(MAX_STATES)
         elif self.request.walks is not None:
             return system, self.walk_to_dead_end(report)
         index = find_suspect(system, report)
         return system, [] if index is None else list(store.path(index))
-
-    def _check_positions(self) -> None:
-        """Doubt each position that no step leaves, if all states are known."""
-        report, processes = self.report, self.system.model.layout.processes
-        if report.stop != "exhausted" or report.pruned or (has_own_ends(self.system) and report.ended != 0):
-            return
-        # The known values may include others than the reached ones, but need no scan of the states.
-        if any(any(self._describe_unleft(*value)) for value in list_known_values(self.system)):
-            for process, paused in list_reached_values(self.system, self.store, list(processes)):
-                name = name_doubt("stuck", process.name)
-                for reason in self._describe_unleft(process, paused):
-                    self._doubts.setdefault(name, Doubt(reason, ADVICE, name=name))
-
-    def _describe_unleft(self, process: Process, paused: Paused) -> Iterator[str]:
-        """A process that never leaves its start or gets no message has a step that is "never enabled"."""
-        left, start = self.system.model.layout.processes.left_sites, process.initial.list_stacks()[0]
-        for stack in paused.list_stacks():
-            if stack.identify() in left or stack.identify() == start.identify() or stack.running.awaits_tasks:
-                continue
-            if not (stack.running.position.awaited and is_idle(stack)):
-                yield f"{process.name} never goes on once it is {paused.locate(stack)}{describe_guard(stack)}"
 
     # -- doubts
 
@@ -233,19 +242,13 @@ def find_suspect(system: System, report: Report) -> int | None:
     return next((index for tree, index in report.reached if tree == ends), None)
 
 
-def _omit_graph() -> Omission:
-    what = "processes that are stuck while some step is possible"
-    remedy = f"{format_option('strict', 'True')} examines up to {process_graph.MAX_STATES:,} states"
-    return Omission(what, 1, "too many states", f"{remedy}; check a smaller size too", name="stuck-unchecked")
-
-
 def _list_final_states(graph: ProcessGraph, place: ProcessPlace, idleness: Idleness) -> dict[int, bool]:
     """Return the stuck states in which an instance has no further step (False), or always has more (True)."""
     if not (stuck := idleness.list_stuck_states(place)):
         return {}
-    stepping = stuck.intersection(move.source for move in graph.moves[place])
-    stopped = stuck - graph.list_able(stepping)
-    return dict.fromkeys(stopped, False) | dict.fromkeys(stepping - graph.list_able(stopped), True)
+    stepping = {index for index in stuck if graph.has_move(place, index)}
+    stopped = graph.select_unable(stuck, stepping)
+    return dict.fromkeys(stopped, False) | dict.fromkeys(graph.select_unable(stepping, stopped), True)
 
 
 def _blame_budget(system: System, state: State, place: ProcessPlace) -> str:
