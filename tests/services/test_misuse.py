@@ -2,11 +2,24 @@
 
 import pytest
 
-from dscheck import Model, ModelError, Node, Verdict, budget, eventually, explore, param, process, var
-from dscheck.checker.traces import process_graph
+from dscheck import (
+    Model,
+    ModelError,
+    Node,
+    Verdict,
+    budget,
+    eventually,
+    explore,
+    param,
+    process,
+    sometimes,
+    var,
+)
+from dscheck.checker.traces.process_graph import ProcessGraph
 from dscheck.cli.model_errors import located_errors
 from dscheck.common.errors import DscheckError
 from dscheck.services import Informer, Log, MariaDB, Postgres, Queue, Store
+from support.doubts import name_doubts
 
 pytestmark = pytest.mark.slow
 
@@ -118,5 +131,40 @@ class FollowUp(Model):
 @pytest.mark.parametrize("has_graph", [True, False])
 def test_a_worker_that_waits_for_a_message_is_not_accused(monkeypatch, has_graph, order):
     if not has_graph:
-        monkeypatch.setattr(process_graph, "MAX_STATES", 1)
-    assert explore(FollowUp(order=order), strict=has_graph).verdict is Verdict.HOLDS
+        monkeypatch.setattr(ProcessGraph, "build", lambda *_, **__: None)
+    assert explore(FollowUp(order=order), accept=["stuck-unchecked"]).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("has_node", [False, True])
+def test_crashes_that_spare_every_process_are_a_doubt(has_node):
+    class AcksFirst(Model):
+        crashes: int = budget("crash", 1)
+        is_done: bool = var(False)
+
+        def setup(self):
+            [self.queue] = self.make(Queue, 1, "queue")
+            self.make(Worker, int(has_node), "w")
+
+        async def handle(self):
+            await self.queue.publish("job")
+            if message := await self.queue.receive():
+                await self.queue.ack(message)
+                self.is_done = True
+
+        @sometimes
+        def finishes(self):
+            return self.is_done
+
+    class OfModel(AcksFirst):
+        @process
+        async def work(self):
+            await self.handle()
+
+    class OfNode(AcksFirst):
+        @process
+        async def work(self, worker: Worker):
+            await self.handle()
+
+    result = explore(OfNode() if has_node else OfModel())
+    assert result.finding is None
+    assert name_doubts(result) == (() if has_node else ("unused-budget:crashes",))

@@ -1,10 +1,14 @@
-"""Budgets that no step uses. The report would name faults that the search has never tried."""
+"""Budgets that no step uses, or that reach none of the model's own code.
+
+The report would name faults that the search has never tried.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.presentation import is_service
 from dscheck.common.account import Doubt, name_doubt
 
 if TYPE_CHECKING:
@@ -30,3 +34,9 @@ def find_unused_budgets(system: System, store: StateStore, scope: str) -> Iterat
         if len(codes[system.encoding.slots[budget].number]) == 1:
             reason = f"no step uses the budget `{budget}`{scope or f': {_REASONS[fault]}'}"
             yield Doubt(reason, name=name_doubt("unused-budget", budget))
+        elif fault == "crash" and layout.processes and all(map(is_service, layout.nodes)):
+            reason = (
+                f"the budget `{budget}` crashes only services, since a process without a node never crashes"
+            )
+            remedy = "give the process a node as a parameter"
+            yield Doubt(reason, remedy, name=name_doubt("unused-budget", budget))
