@@ -195,7 +195,8 @@ def test_verdict_is_for_the_recorded_level(name: str, tmp_path: Path, require_st
     assert completed.exit_code == 0
     assert "is snapshot-isolation" in completed.output
     assert "write skew" in completed.output
-    assert dscheck("verify", tmp_path / "run").exit_code == 1, "by default, a stronger level is checked"
+    assert dscheck("verify", tmp_path / "run").exit_code == 0
+    assert dscheck("verify", tmp_path / "run", "--consistency", "serializable").exit_code == 1
 
 
 @pytest.mark.parametrize("name", [system_param("postgres")])

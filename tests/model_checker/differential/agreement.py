@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from dscheck import Model, Result, Verdict, explore, replay
-from dscheck.checker.notation.properties import LIVENESS, MONITORED, SAFETY
+from dscheck.checker.notation.properties import LIVENESS, MONITORED
 from dscheck.checker.rules.direct.policy import Direct
 from model_checker.oracle import OracleResult, search
 from model_checker.oracle.liveness import build_graph, verdict
@@ -38,18 +38,8 @@ def compare(
             check_finding(expected, result)
             check_trace(fresh, result)
         else:
-            is_left_out = depth is not None and is_about_safety(model, result)
-            verdicts = liveness - {Verdict.UNDECIDED} if is_left_out else liveness
-            check_coverage(expected, result, verdicts, any(map(model.declared, MONITORED)))
+            check_coverage(expected, result, liveness, any(map(model.declared, MONITORED)))
     return expected
-
-
-def is_about_safety(model: Model, result: Result) -> bool:
-    """Return whether a search that a depth cuts leaves liveness out, instead of being undecided."""
-    safety = {declared.name for kind in SAFETY for declared in model.declared(kind)}
-    liveness = {declared.name for kind in LIVENESS for declared in model.declared(kind)}
-    has_tested_safety = result.request.deadlock or bool(safety - dict(result.vacuous).keys())
-    return has_tested_safety and model.breaks not in liveness
 
 
 def liveness_verdicts(model: Model, depth: int | None, expected: OracleResult) -> set[Verdict]:

@@ -46,8 +46,8 @@ def compare(model, **options):
                 check_trace(model, violation)
             if violation.trace is not None and entry.kind not in LIVENESS:
                 assert len(violation.trace.steps) == len(alone.trace.steps)
-        elif entry.kind == "sometimes":
-            assert (entry.verdict is Verdict.HOLDS) == (not alone.unreached)
+        elif entry.kind == "sometimes" and alone.unreached:
+            assert entry.verdict is not Verdict.HOLDS
         else:
             assert entry.verdict is alone.verdict
 

@@ -80,7 +80,7 @@ def has_tokens(history: History) -> bool:
 def describe_foreign_release(history: History) -> str:
     """Return why a process may have released the lock of another; empty if none can have."""
     releases = history.calls("release") & (history.outcome == OK)
-    if (history.argument[releases] != NIL).all():  # whoever has the token is the owner
+    if (history.argument[releases] != NIL).all():  # the holder of the token is the owner
         return ""
     rows, held = _count_holds(history)
     if len(foreign := rows[held < 0]):

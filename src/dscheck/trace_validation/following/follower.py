@@ -16,13 +16,14 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain, islice
+from itertools import islice
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import with_revision
-from dscheck.checker.notation.precision import NeedsPrecision, Precision, raise_precision, with_precision
+from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.revisions import list_missing_properties
+from dscheck.checker.rules.audits.shared_containers import find_sharing_precision
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
@@ -133,9 +134,7 @@ def _account_for_identity(attempt: Attempt) -> Account:
     Keeping the sharing makes each step read whole variables. So a long log that fits gets an assumption.
     """
     layout = attempt.model.layout
-    needed = layout.precision.join(Precision(keeps_sharing=layout.sharing.is_used))
-    for candidate in chain.from_iterable(layout.singletons.find_candidates().values()):
-        needed = needed.join(candidate.precision)
+    needed = layout.precision.join(find_sharing_precision(layout))
     if attempt.stop or needed == layout.precision:
         return Account()
     from dscheck.checker.rules.audits.reachable import Reachable  # imported lazily: few models get here

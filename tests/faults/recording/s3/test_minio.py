@@ -76,7 +76,7 @@ def test_if_match_on_an_absent_key_is_found(bucket: Connection) -> None:
 def test_versions_and_delete_markers_are_removed(bucket: Connection) -> None:
     for status in ("Enabled", "Suspended"):
         bucket.request("put_bucket_versioning", VersioningConfiguration={"Status": status})
-        assert record(ENDPOINT, url="s3://bucket/a%20b+é").exit_code == 0
+        assert record(ENDPOINT, "--workload", "if-none-match", url="s3://bucket/a%20b+é").exit_code == 0
         assert len(list_versions(bucket)) == len(USER_OBJECTS)
 
 

@@ -4,7 +4,7 @@
 
 The step runs with instrumented code (instrumenting.py). A member is chosen only when the code asks for the
 next one, so `next(iter(s))` has a branch for each member, and only a whole loop has one for each order. A set
-keeps its order within a step. No state records it, so each step chooses anew.
+keeps its order within a step. No state records it, so each step chooses again.
 """
 
 from __future__ import annotations
