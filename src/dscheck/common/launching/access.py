@@ -53,7 +53,7 @@ _TOOL_VARIABLES: Final = (
     *("XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", "DYLD_LIBRARY_PATH"),
     *("VIRTUAL_ENV", "CONDA_PREFIX", "PYTHONHOME", "PYTHONUNBUFFERED", "PYENV_ROOT", "PYENV_VERSION"),
     *("GOROOT", "GOPATH", "GOMODCACHE", "GOFLAGS", "GOTOOLCHAIN"),
-    *("CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN", "ERL_LIBS"),
+    *("CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN", "ERL_LIBS", "KAFKA_HOME"),
 )
 """Other programs also inherit these and the caches, so that a command such as `go run` works."""
 _NOT_IN_ARGUMENTS: Final = re.compile(r"[\0\ud800-\udc7f\udd00-\udfff]")
