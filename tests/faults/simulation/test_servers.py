@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -98,6 +99,28 @@ def test_correct_server_holds_and_repeats_and_its_client_sleeps_in_simulated_tim
     result = simulate(workload=Sleeping)
     assert (result.verdict, result.repeated, result.differing) == (Verdict.HOLDS, 1, ())
     assert (set(durations), time.__name__, type(time)) == ({2}, "time", type(sys))
+
+
+@pytest.mark.slow
+@supervised
+def test_other_modules_of_the_user_have_the_simulated_clock(tmp_path, monkeypatch) -> None:
+    for name in ("early_watch", "late_watch"):
+        text = "import time\nfrom time import monotonic\ndef read(): return time.time(), monotonic()\n"
+        (tmp_path / f"{name}.py").write_text(text)
+        monkeypatch.delitem(sys.modules, name, raising=False)
+    monkeypatch.syspath_prepend(tmp_path)
+    import_module("early_watch")
+    durations = set()
+
+    class Sleeping(Elements):
+        def act(self, client: Client) -> None:
+            for watch in map(import_module, ("early_watch", "late_watch")):
+                start = watch.read()
+                time.sleep(2)
+                durations.update(round(new - old, 3) for old, new in zip(start, watch.read(), strict=True))
+            super().act(client)
+
+    assert (simulate(workload=Sleeping).verdict, durations) == (Verdict.HOLDS, {2})
 
 
 @pytest.mark.slow

@@ -1,23 +1,26 @@
-"""Gives the files of a user's system and workload the simulated clock, although they import `time`.
+"""Gives the user's code the simulated clock, although it imports `time`.
 
 A client that measured a lease in real time could hold it for too long, and one that slept would stop the run.
-So within `substitute_clocks`, the global variables of those files are replaced:
+So within `substitute_clocks`, the user's code finds other functions in `time`, or where it has imported them:
 
-    import time               `time` is a copy of the module, with the functions below
-    from time import sleep    `sleep` suspends the client for that much simulated time
-    from time import time     `time` reads the simulated clock, as do `monotonic` and `perf_counter`
+    sleep                            suspends the client for that much simulated time
+    time, monotonic, perf_counter    read the simulated clock
+
+That code is the user's own files, and those of the system's and the workload's classes, which may be
+installed. A library keeps the real clock, unless that code passes it one of these functions.
 """
 
 from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from types import SimpleNamespace
+from types import ModuleType
 from typing import Any, Final
 
+from dscheck.common.user_frames import is_user_code
 from dscheck.harness.plan import SECOND
 from dscheck.recording.runtime import get_runtime, sleep
 from dscheck.simulation.machines.launcher import START_SECONDS
@@ -26,8 +29,8 @@ from dscheck.simulation.machines.launcher import START_SECONDS
 def _read(name: str) -> float:
     """Return what the function of `time` with this name would, but in simulated time."""
     runtime = get_runtime()
-    if not runtime.is_simulated:  # another thread of the user's program
-        real: float = getattr(time, name)()
+    if not runtime.is_simulated:  # another thread of the user's program, or the run has ended
+        real: float = vars(time)[name]()
         return real
     # The monotonic clocks count from the start of the run. `time` and `time_ns` count from 1970, so they add
     # the simulated date of that start. SECOND is in nanoseconds.
@@ -39,21 +42,36 @@ _CLOCKS: Final = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter"
 _FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {"sleep": sleep} | {
     name: partial(_read, name) for name in _CLOCKS
 }
-_SUBSTITUTES: Final = {id(time): SimpleNamespace(**vars(time) | _FUNCTIONS)} | {
-    id(getattr(time, name)): function for name, function in _FUNCTIONS.items()
-}
-"""The replacements for the module and its functions, by the `id` of the original."""
+_SUBSTITUTES: Final = {id(getattr(time, name)): function for name, function in _FUNCTIONS.items()}
+"""The same functions, by the `id` of the original."""
 
 
 @contextmanager
 def substitute_clocks(classes: Iterable[type]) -> Iterator[None]:
-    """Replace `time` and its functions in the modules of these classes and their bases, during the block."""
-    names = {base.__module__ for cls in classes for base in cls.__mro__}
+    """Replace the functions during the block, also in the modules of these classes and their bases."""
     libraries = ("dscheck", *sys.stdlib_module_names)
-    user_modules = (name for name in names if name.partition(".")[0] not in libraries)
+    names = {base.__module__ for cls in classes for base in cls.__mro__}
+    names = {name for name in names if name.partition(".")[0] not in libraries}
+
+    def is_users(variables: Mapping[str, Any]) -> bool:
+        file = variables.get("__file__")
+        return variables.get("__name__") in names or (isinstance(file, str) and is_user_code(file))
+
+    class SimulatedTime(ModuleType):
+        """It also serves the modules that are imported during the run."""
+
+        def __getattribute__(self, name: str) -> Any:
+            value = super().__getattribute__(name)
+            is_replaced = id(value) in _SUBSTITUTES and is_users(sys._getframe(1).f_globals)
+            return _SUBSTITUTES[id(value)] if is_replaced else value
+
+    modules = (one for one in list(sys.modules.values()) if issubclass(type(one), ModuleType))
     with ExitStack() as stack:
-        for variables in (vars(sys.modules[name]) for name in user_modules if name in sys.modules):
+        # `vars` would make a lazy module load itself.
+        for variables in filter(is_users, (object.__getattribute__(one, "__dict__") for one in modules)):
             originals = {name: value for name, value in variables.items() if id(value) in _SUBSTITUTES}
             variables.update({name: _SUBSTITUTES[id(value)] for name, value in originals.items()})
             stack.callback(variables.update, originals)
+        stack.callback(setattr, time, "__class__", type(time))
+        time.__class__ = SimulatedTime
         yield
