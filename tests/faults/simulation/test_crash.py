@@ -184,6 +184,20 @@ def test_the_cause_is_found_among_many_unsynced_changes(folder):
 
 
 @slow
+@pytest.mark.parametrize("size", [1 << 20, 64 << 20], ids=["copy", "overlay"])
+@pytest.mark.parametrize(("offset", "verdict"), [(500_000, Verdict.VIOLATED), (0, Verdict.HOLDS)])
+def test_a_hole_from_before_the_command_needs_space(folder, size, offset, verdict):
+    os.truncate(folder / "a", size)
+    code = (
+        "import contextlib, os; f = os.open('a', os.O_WRONLY); os.mkdir('b')\n"
+        f"with contextlib.suppress(OSError): os.pwrite(f, b'\\nnew\\n', {offset})\n"
+        "print('saved')"
+    )
+    check = 'test -s a && { test -z "$DSCHECK_OUTPUT" || head -c 600000 a | grep -qax new; }'
+    assert run_python(code, check, "disk-full").verdict is verdict
+
+
+@slow
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("sync", "verdict"), [("pass", Verdict.VIOLATED), ("os.fsync(f)", Verdict.HOLDS)])
 def test_truncated_data_can_come_back_when_the_file_grows(folder, sync, verdict):
@@ -191,7 +205,7 @@ def test_truncated_data_can_come_back_when_the_file_grows(folder, sync, verdict)
         f"import os; f = os.open('a', os.O_RDWR | os.O_SYNC); os.ftruncate(f, 1); {sync}\n"
         "os.pwrite(f, b'x', 5000)"
     )
-    assert run_python(code, "! { grep -qa old a && grep -qa x a; }", "power").verdict is verdict
+    assert run_python(code, "test -s a && ! { grep -qa old a && grep -qa x a; }", "power").verdict is verdict
 
 
 @slow
@@ -281,7 +295,9 @@ def test_sqlite_needs_its_syncs(folder, setting, is_consistent, is_durable):
         database.execute("create table t(x)")
     command = ["sqlite3", "db", f"pragma synchronous={setting}; insert into t values (randomblob(9000))"]
     consistency = "sqlite3 db 'pragma integrity_check; select 1 from t limit 0' | grep -qx ok"
-    durability = """test "$DSCHECK_STATUS" != 0 || sqlite3 db 'select count(*) from t' | grep -qx 1"""
+    durability = (
+        """rows=$(sqlite3 db 'select count(*) from t') && test "$DSCHECK_STATUS" != 0 -o "$rows" = 1"""
+    )
     for check, holds in (consistency, is_consistent), (durability, is_durable):
         verdict = crash(command, folder=folder, check=check).verdict
         assert verdict is (Verdict.HOLDS if holds else Verdict.VIOLATED)

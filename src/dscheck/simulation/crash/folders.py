@@ -5,6 +5,7 @@ A file is read only when its content is needed, which for most files of a large 
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import stat
@@ -20,6 +21,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.simulation.machines.server import Entry
 
 _ORDINARY_TYPES: Final = (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK)
+_BLOCK_BYTES: Final = 512
+"""The unit of `st_blocks`."""
 
 
 class Folder:
@@ -104,6 +107,23 @@ class Folder:
         if stat.S_ISLNK(mode):
             return os.fsencode(os.readlink(self.path / name))
         return (self.path / name).read_bytes() if stat.S_ISREG(mode) else b""
+
+    def list_data(self, name: str) -> list[tuple[int, int]] | None:
+        """Return the start and the end of each part of a file that is no hole; None if it has no holes."""
+        status = self.names[name]
+        if not stat.S_ISREG(status.st_mode) or status.st_blocks * _BLOCK_BYTES >= status.st_size:
+            return None
+        parts, end = [], 0
+        try:
+            with (self.path / name).open("rb", buffering=0) as file:
+                while end < status.st_size:
+                    start = file.seek(end, os.SEEK_DATA)
+                    end = file.seek(start, os.SEEK_HOLE)
+                    parts.append((start, end))
+        except OSError as error:
+            if error.errno != errno.ENXIO:  # that means that no data follows
+                raise DscheckError(f"cannot read {self.path / name}: {error.strerror}") from error
+        return None if parts == [(0, status.st_size)] else parts
 
     def has_entry(self, name: str, entry: Entry) -> bool:
         status = self.names.get(name)

@@ -83,7 +83,9 @@ class FolderMachine(ServerMachine):
         action = f"mount a copy of {folder.path}"
         self._request(action, ("mount_folder", (str(folder.path), capacity, lower_file)))
         times = _list_times(content, [*removed, *names])
-        self._request(action, ("fill_folder", (removed, _to_plain(changes), links, times)))
+        unchanged = (name for name in changes if name in folder.names and name not in content.changes)
+        sparse = {name: parts for name in unchanged if (parts := folder.list_data(name)) is not None}
+        self._request(action, ("fill_folder", (removed, _to_plain(changes), sparse, links, times)))
 
     def load_home(self, changes: Changes) -> None:
         """Create the private home, unless the user's is in the tested folder. Call it after `load`."""

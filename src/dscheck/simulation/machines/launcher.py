@@ -215,15 +215,19 @@ class CrashFolders:
         self,
         removed: Collection[str],
         changes: EntryChanges,
+        sparse: Mapping[str, Collection[tuple[int, int]]],
         links: Mapping[str, str],
         times: Mapping[str, int],
     ) -> None:
         """Remove some entries, make the changes, add hard links, and set modification times, in that order.
 
+        `sparse` has the start and end of the data in each file with holes, since filling those needs space.
         `links` has the existing name for each new one. The times are in nanoseconds.
         """
         _write_changes(".", dict.fromkeys(removed))
         _write_changes(".", changes)
+        for name, parts in sparse.items():
+            _keep_only(name, parts)
         for name, existing in links.items():
             os.link(existing, name, follow_symlinks=False)
         for name, time in times.items():
@@ -385,6 +389,20 @@ def _write_file(path: str, content: bytes) -> None:
             content = content[os.write(descriptor, content) :]
     finally:
         os.close(descriptor)
+
+
+def _keep_only(path: str, parts: Collection[tuple[int, int]]) -> None:
+    """Turn the rest of a file into holes."""
+    mode = os.stat(path).st_mode
+    os.chmod(path, 0o600)
+    with open(path, "r+b") as file:
+        content = file.read()
+        file.truncate(0)
+        file.truncate(len(content))
+        for start, end in parts:
+            file.seek(start)
+            file.write(content[start:end])
+    os.chmod(path, stat.S_IMODE(mode))
 
 
 def _change_owner(path: str, owner: tuple[int, int]) -> None:
