@@ -73,6 +73,7 @@ def simulate_store(
         runs=runs,
         seed=seed,
         shrink=0,
+        accept=["spared-files"],  # after a failed sync, the simulated disk loses no store to a mapping
         workers=1,
     )
 

@@ -463,7 +463,7 @@ SDK_CASES = pytest.mark.parametrize(
     ("limit", "code", "texts"),
     [
         (1, 1, ['always "below the limit" failed', '{"count": 1}', "in counter, at "]),
-        (10**9, 0, ['never true: sometimes "negative"', "2 `sometimes` conditions: 1 reached"]),
+        (10**9, 3, ['never true: sometimes "negative"', "2 `sometimes` conditions: 1 reached"]),
     ],
 )
 

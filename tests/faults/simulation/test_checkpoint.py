@@ -143,7 +143,7 @@ def test_a_run_without_a_result_is_executed_again(status, executed, monkeypatch)
 
     def spoil_second(*arguments, **options):
         summary = run_draft(*arguments, **options)
-        spoiled = replace(summary, status=status, doubt=seeds.Doubt("it did not recover"))
+        spoiled = replace(summary, status=status, doubt=seeds.Doubt("it did not recover", name="no-recovery"))
         return spoiled if summary.seed == 1 else summary
 
     with monkeypatch.context() as patch:

@@ -252,6 +252,6 @@ def test_a_full_disk_in_dscheck(tmp_path, case):
     command = [*PYTHON, calls.__file__, *map(str, [*before, last])]
     check = f"test ${{#DSCHECK_OUTPUT}} != {len(before)}"  # it fails if only the last step has failed
     folder = prepare_folder(tmp_path / "data")
-    result = crash(command, folder=folder, check=check, faults=["disk-full"])
+    result = crash(command, folder=folder, check=check, faults=["disk-full"], accept=["weak-check"])
     assert result.verdict is (Verdict.VIOLATED if fails else Verdict.HOLDS), str(result)
     assert not fails or "ENOSPC" in str(result)

@@ -78,7 +78,9 @@ def record(system: type[Stepping], folder: Path, *faults: str, **options: Any) -
         faults=faults,
         plan=plan,
     )
-    return verify(replace(run, **options).record(folder / "run", raise_on_violation=False))
+    return verify(
+        replace(run, **options).record(folder / "run", raise_on_violation=False), accept=["few-writes"]
+    )
 
 
 def test_steps_are_inherited_and_must_be_plain_methods_of_a_node() -> None:
