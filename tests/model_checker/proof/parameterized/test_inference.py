@@ -112,6 +112,28 @@ def test_a_proof_does_not_claim_an_instance_without_nodes():
     assert not infer(Idle(clients=0)).is_proved
 
 
+@pytest.mark.parametrize(
+    ("least", "scope"), [(None, "any value of retries from 1:"), (1, "any value of retries:")]
+)
+def test_the_first_line_has_a_limit_that_the_model_does_not_declare(least, scope):
+    class Retry(Model):
+        retries: int = param(2, least=least)
+        retried: int = var(0)
+        has_given_up: bool = var(False)
+
+        @action
+        def retry(self):
+            require(not self.has_given_up)
+            self.retried += 1
+            self.has_given_up = self.retried >= self.retries
+
+        @always
+        def is_within_budget(self):
+            return self.retried <= self.retries
+
+    assert scope in prove(Retry).sentence()
+
+
 class Spare(Node):
     pass
 

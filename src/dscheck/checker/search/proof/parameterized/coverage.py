@@ -43,7 +43,10 @@ def find_ranges(system: TransitionSystem) -> dict[str, Range]:
         least = declared
         while least < system.model.params[name] and instantiate(system, condition, {name: least}) is FALSE:
             least += 1
-        ranges[name] = Range(least, most, is_narrowed=least > declared)
+        # Without a declared limit, the translation has set one. That goes without saying only for nodes.
+        counts_nodes = any(group.count is system.parameters[name] for group in system.world.groups)
+        is_invented = system.model.parameters()[name].least is None and not counts_nodes
+        ranges[name] = Range(least, most, is_narrowed=least > declared or is_invented)
     return ranges
 
 
