@@ -17,7 +17,7 @@ from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
 from dscheck.sweep import dependencies
-from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner, NoResultError
+from dscheck.sweep.runner import ClusterRunner, Job, KilledError, LocalRunner, NoResultError
 
 _DOUBT: Final = {"reason": str, "remedy": str}
 _SHAPE: Final = {
@@ -42,7 +42,8 @@ def load_or_run(
                 return stored, True
         result = runner.run(job)
     except NoResultError as error:
-        return {"verdict": Verdict.INVALID.value, "sentence": str(error)}, False
+        verdict = Verdict.UNDECIDED if isinstance(error, KilledError) else Verdict.INVALID
+        return {"verdict": verdict.value, "sentence": str(error)}, False
     if file and result["stop"] != "interrupted":  # for example by a shutdown of its machine
         with atomic_write(file) as temporary:
             temporary.write_text(json.dumps(result, indent=1) + "\n", "utf-8")

@@ -6,6 +6,7 @@ With a process of its own, each search has its own time and memory limits, and a
 from __future__ import annotations
 
 import json
+import signal
 import subprocess
 import sys
 from contextlib import closing
@@ -43,6 +44,18 @@ _FOLDER_VERSION: Final = "0.1.0"
 
 class NoResultError(DscheckError):
     """A search ended without a result. The message is the last line of its standard error."""
+
+
+class KilledError(NoResultError):
+    """A signal has ended a search, which is no fault of the model."""
+
+    def __init__(self, number: int) -> None:
+        super().__init__(number)
+        self.number = number
+
+    def __str__(self) -> str:
+        name = signal.strsignal(self.number) or f"signal {self.number}"
+        return f"the search was ended by the system ({name}), perhaps for its use of memory or CPU time"
 
 
 @dataclass(frozen=True)
@@ -88,6 +101,8 @@ class LocalRunner:
             with self._lock:
                 self._running.discard(process)
             if not (result.exists() and inputs.exists()):
+                if process.returncode < 0:
+                    raise KilledError(-process.returncode)
                 last_line = stderr.strip().rpartition("\n")[2]
                 raise NoResultError(last_line or f"the search exited with status {process.returncode}")
             result_data = json.loads(result.read_bytes())

@@ -140,6 +140,20 @@ class Ended(dscheck.Model):
 
 
 @pytest.mark.slow
+def test_a_search_that_the_system_kills_is_undecided(tmp_path: Path) -> None:
+    model = tmp_path / "killed.py"
+    model.write_text("""
+import signal, dscheck
+class Killed(dscheck.Model):
+    @dscheck.action
+    def use_all_memory(self):
+        signal.raise_signal(signal.SIGKILL)
+""")
+    completed = dscheck("sweep", model)
+    assert (completed.exit_code, "ended by the system (Killed" in completed.stdout) == (3, True)
+
+
+@pytest.mark.slow
 def test_cluster_gets_the_sources_and_reports_the_local_paths(tmp_path: Path) -> None:
     """`Cluster` simulates the other machine in this process."""
     file = tmp_path.resolve() / "shipped.py"
