@@ -11,6 +11,7 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 
+from dscheck.checker.traces.pictures.dot import quote
 from support.command import dscheck, popen
 
 pytestmark = pytest.mark.slow
@@ -169,3 +170,7 @@ def test_output_survives_an_ascii_terminal(here: Path) -> None:
         output, error = process.communicate(timeout=60)
         assert process.returncode == 1, error
         assert re.search(r"Zo(ë|\\xeb)", output)
+
+
+def test_text_stays_text_in_graphviz():
+    assert quote('C:\\new "a" &lt;\nb') == r'"C:\\new \"a\" &amp;lt;\lb"'

@@ -6,7 +6,6 @@ arrows lead from the step that sends a message to the one that receives it.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -66,5 +65,6 @@ def _format_attributes(number: int, step: Step) -> str:
 
 
 def quote(text: str) -> str:
-    """Return a Graphviz string with left-justified lines."""
-    return json.dumps(text, ensure_ascii=False).replace("\\n", "\\l")
+    """Return a Graphviz string with left-justified lines. Graphviz would decode HTML entities."""
+    escapes = str.maketrans({"\\": "\\\\", '"': '\\"', "&": "&amp;", "\n": "\\l"})
+    return f'"{text.translate(escapes)}"'
