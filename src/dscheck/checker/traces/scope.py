@@ -82,8 +82,9 @@ class Scope:
         if self.has_effects(node) or any(isinstance(value, Iterator) for value in mentioned):
             raise NotRepeatable
         mutable = list(filter(_may_be_changed, mentioned))
+        run = self._compile(node)
         if self.is_read_only and not mutable:
-            return self._run(node)
+            return run()
         if not can_observe_calls():
             raise NotRepeatable
         called: dict[CodeType, None] = {}
@@ -96,7 +97,7 @@ class Scope:
 
         before = list(map(format_value, mutable))
         with observe_calls(note_call):
-            value = self._run(node)
+            value = run()
         # The user's code may have caught the exception.
         if _any_has_effects(list(called)) or before != list(map(format_value, mutable)):
             raise NotRepeatable
@@ -115,7 +116,7 @@ class Scope:
         if code is None or not self._is_own(code):
             return None
         self.evaluate(node)  # raises if it has effects
-        return capture_return(code, lambda: self._run(node), is_read_only=self.is_read_only)
+        return capture_return(code, self._compile(node), is_read_only=self.is_read_only)
 
     def find_definition(self, name: str) -> ast.expr | None:
         """Return the only expression that is assigned to a local variable, if it still gives its value."""
@@ -135,11 +136,12 @@ class Scope:
         is_beside = self.code is not None and code.co_filename == self.code.co_filename
         return is_beside or (code.co_filename != _FILE and is_user_code(code.co_filename))
 
-    def _run(self, node: ast.expr) -> Any:
+    def _compile(self, node: ast.expr) -> Callable[[], Any]:
+        """This may import a module, so it must happen before any calls are observed."""
         # Compiling the text, and not the node, leaves synthetic nodes without positions, as `format` expects.
         with warnings.catch_warnings(action="ignore"):
             code = compile(f"({ast.unparse(node)})", _FILE, "eval")
-        return eval(code, self.names)  # evaluates only the model's own source
+        return lambda: eval(code, self.names)  # evaluates only the model's own source
 
 
 def capture_return(code: CodeType, call: Callable[[], object], *, is_read_only: bool) -> Scope | None:
