@@ -162,6 +162,30 @@ def collect_garbage_rarely() -> Iterator[None]:
         gc.set_threshold(*thresholds)
 
 
+_GARBAGE_BYTES: Final = 16 << 20
+
+
+class _EarlierSearches:
+    """A finished search is part of a cycle, and the collector does not see how much of the engine's memory
+    that holds. It would count against the memory limit of the next search."""
+
+    def __init__(self) -> None:
+        self._least_bytes: int | None = None
+
+    def free(self) -> None:
+        """Collect the garbage if the process has grown much since the last collection here."""
+        if (size := resident_bytes()) is None:
+            return
+        if self._least_bytes is not None and size > self._least_bytes + _GARBAGE_BYTES:
+            gc.collect()
+            self._least_bytes = resident_bytes()
+        else:
+            self._least_bytes = min(size, self._least_bytes or size)
+
+
+free_earlier_searches: Final = _EarlierSearches().free
+
+
 @contextmanager
 def skip_final_collection() -> Iterator[None]:
     """Run the last work of a process, and let its exit free the objects in cycles, which is faster."""

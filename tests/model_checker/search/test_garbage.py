@@ -1,12 +1,17 @@
-"""A search leaves the settings of the garbage collector as it found them."""
+"""A search leaves the settings of the garbage collector as it found them, and its states can be freed."""
 
 from __future__ import annotations
 
 import gc
+import weakref
 from contextlib import suppress
+from itertools import count
 
 import pytest
 
+from dscheck import explore
+from dscheck._engine import Search
+from dscheck.common import resources
 from dscheck.common.resources import collect_garbage_rarely
 from support.command import popen
 
@@ -25,6 +30,21 @@ def test_overlapping_searches_restore_the_threshold():
     with second:
         first.__exit__(None, None, None)
     assert gc.get_threshold() == before
+
+
+@pytest.mark.slow
+def test_an_earlier_search_is_freed_once_the_process_has_grown(monkeypatch):
+    sizes = count(1 << 40, 1 << 30)
+    monkeypatch.setattr(resources, "resident_bytes", lambda: next(sizes))
+    monkeypatch.setattr(
+        "dscheck.checker.search.explore.free_earlier_searches", resources._EarlierSearches().free
+    )
+    result = explore("two_phase_commit", nodes=2)
+    assert any(isinstance(one, Search) for one in gc.get_referrers(result.graph.system))
+    system = weakref.ref(result.graph.system)
+    del result
+    explore("two_phase_commit", nodes=2)
+    assert system() is None
 
 
 @pytest.mark.slow

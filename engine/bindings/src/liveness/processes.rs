@@ -10,6 +10,7 @@ use dscheck_util::hashing::FastSet;
 use dscheck_util::memory::can_map;
 use pyo3::exceptions::{PyKeyboardInterrupt, PyValueError};
 use pyo3::prelude::*;
+use pyo3::{PyTraverseError, PyVisit};
 
 use super::{BYTES_PER_STATE, LabelledGraph, Scope};
 use crate::interrupts::{Signals, limits, run_with_budget};
@@ -75,6 +76,10 @@ impl ProcessSteps {
             Err(StopReason::Interrupted) => Err(signals.error()),
             Err(_) => Ok(None),
         }
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        visit.call(&self.search)
     }
 
     fn __len__(&self) -> usize {

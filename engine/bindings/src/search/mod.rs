@@ -26,6 +26,7 @@ use dscheck_util::budget::StopReason;
 use dscheck_util::threads::{background_time, parallel_time, with_threads};
 use pyo3::exceptions::{PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
+use pyo3::{PyTraverseError, PyVisit};
 
 use super::cluster::make_transport;
 use super::host::{PythonHost, python_error, to_search_error};
@@ -241,6 +242,11 @@ impl Search {
     ) -> PyResult<LivenessReport> {
         let options = SearchOptions { limits: limits(seconds, memory)?, ..SearchOptions::default() };
         liveness::check(self, py, &formulas, &[], Scope::Unfinished, options, None)
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        visit.call(&self.learner)?;
+        [&self.spec_learner, &self.direct_runner, &self.view].into_iter().try_for_each(|one| visit.call(one))
     }
 
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {

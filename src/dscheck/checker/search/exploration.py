@@ -198,7 +198,8 @@ class Exploration:
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
                 is_violated = liveness is not None and liveness.finding is not None
                 states = self._search if self._keeps_states else None
-                self._auditor.run(self._system, report, states, is_violated=is_violated)
+                if stop != "interrupted":  # it runs the model's code, which may be what hangs
+                    self._auditor.run(self._system, report, states, is_violated=is_violated)
         except NeedsPrecision as error:
             if (diagnosis := current_diagnosis.get()) is not None:
                 diagnosis.note_restart(error)

@@ -4,6 +4,7 @@ verdict."""
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -23,6 +24,7 @@ from dscheck.checker.search.diagnostics.coverage import (
     count_actions,
     measure_coverage,
 )
+from dscheck.checker.search.diagnostics.fast_paths.diagnosis import current_diagnosis
 from dscheck.checker.search.diagnostics.growth import find_growing
 from dscheck.checker.search.diagnostics.properties import find_vacuous, list_checked_properties
 from dscheck.checker.search.graph import StateGraph
@@ -121,10 +123,11 @@ class FinishedSearch:
         if finding is None and stop == "exhausted" and self._trusts_view():
             finding = self._find_missed_goal(goals)
         lint = Account()
-        if finding is None and request.stuck and system.model.layout.processes:
-            finding, trace, lint = self._check_stuck(report)
-        if finding is None:
-            lint += self._lint(report)
+        if finding is None and stop != "interrupted":  # these run the model's code, which may be what hangs
+            if request.stuck and system.model.layout.processes:
+                finding, trace, lint = self._check_stuck(report)
+            if finding is None:
+                lint += self._lint(report)
         properties = list_checked_properties(system, request.properties)
         is_incomplete = finding is None and report.stop not in ("exhausted", "depth")
         states = store if self.keeps_states else None
@@ -252,10 +255,11 @@ class FinishedSearch:
     def _find_growing(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         if self.search is None or not self.keeps_states or not isinstance(report, Report):
             return ()
-        try:
+        diagnosis = current_diagnosis.get()
+        # The result of the search remains valid.
+        with suppress(KeyboardInterrupt), diagnosis.noting_failure() if diagnosis else nullcontext():
             return find_growing(self.system, self.search, report.stored, self.budget.seconds_left)
-        except KeyboardInterrupt:  # the result of the search remains valid
-            return ()
+        return ()
 
     def _build_counterexample(
         self, report: Report | SymbolicReport

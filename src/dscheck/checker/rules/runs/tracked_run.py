@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import FIRST_MEMBER_LABEL, NO_MEMBER
 from dscheck.checker.notation.properties import MONITORED
@@ -34,6 +34,9 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.encoding import Encoding
+
+_MAX_OPTIONS: Final = 4_000_000
+"""The engine allocates about 30 bytes for each option of a choice at once, before it tests any limit."""
 
 
 class StateObserver:
@@ -99,6 +102,11 @@ class TrackedRun(SlotRun):
         """Return the option that `picks` prescribes, or the first one beyond the end of `picks`."""
         if not options:
             raise Disabled
+        if len(options) > _MAX_OPTIONS:
+            raise ModelError(
+                f"this choice has {len(options):,} options, and a search tries at most {_MAX_OPTIONS:,}; "
+                "choose among a few values that stand for the others"
+            )
         position = len(self.picks)
         picked = self._prescribed_picks[position] if position < len(self._prescribed_picks) else 0
         if picked >= len(options):

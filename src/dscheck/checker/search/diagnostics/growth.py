@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence, Sized
 from dataclasses import fields, is_dataclass
 from enum import Flag
+from fractions import Fraction
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -73,7 +74,8 @@ def find_growing(
         except TimeoutError:
             return False
         initial, early, overall = (max(column) for column in zip(*sizes, strict=True))
-        early_rate, late_rate = (early - initial) / early_depth, (overall - early) / late_levels
+        # A float would overflow if the variable doubles.
+        early_rate, late_rate = Fraction(early - initial, early_depth), Fraction(overall - early, late_levels)
         return bool(overall > limit and early_rate > 0 and late_rate >= early_rate / 2)
 
     for groups in (_group_variables(system), _group_messages(system)):

@@ -41,7 +41,7 @@ class Diagnosis:
     is_requested: bool
     """Whether the losses are reported however short the search is."""
     failure: str = ""
-    """The first exception of this package, with its line. It is reported, but ends no search."""
+    """The first exception of a diagnostic, with its line. It is reported, but ends no search."""
     _evidence: Evidence = field(default_factory=Evidence)
     _found: Sequence[LostPath] = ()
     _due: float = _FIRST_SECONDS
@@ -70,11 +70,11 @@ class Diagnosis:
             self._examine(search)
 
     def _examine(self, search: SearchSoFar) -> None:
-        with self._noting_failure():
+        with self.noting_failure():
             self._found = whole_search.find_lost_paths(search, self._evidence)
 
     @contextmanager
-    def _noting_failure(self) -> Iterator[None]:
+    def noting_failure(self) -> Iterator[None]:
         try:
             yield
         except Exception as error:
@@ -98,7 +98,7 @@ class Diagnosis:
     def _select(self, *, is_order_costly: bool) -> tuple[LostPath, ...]:
         found = list(self._found)
         if is_order_costly and self._evidence.open_order is not None:
-            with self._noting_failure():
+            with self.noting_failure():
                 found[:0] = whole_search.explain_open_order(self._evidence.open_order)
         by_line: dict[Line, LostPath] = {}
         for lost in found:
