@@ -47,11 +47,11 @@ def is_healthy(system: System, absent: Collection[int] | None = None) -> bool:
 
 
 class NodeMonitor:
-    """Watches the servers that are running when it is created, and those that own steps start later."""
+    """Watches the servers that have been started when it is created, and those that own steps start later."""
 
     def __init__(self, system: System) -> None:
         self._system, self._has_steps = system, bool(list_steps(type(system)))
-        self._watched = {node: server for node, server in enumerate(system.servers) if server.processes}
+        self._watched = {node: server for node, server in enumerate(system.servers) if server.is_started()}
 
     @property
     def _servers(self) -> dict[int, Server]:
