@@ -28,9 +28,30 @@ _FRAME: Final = re.compile(r"\s+at ")
 """A stack frame of Java or Node.js."""
 _IGNORED_EXCEPTION: Final = "Exception ignored "
 """With this, Python begins the traceback of an error in a destructor or an exit handler."""
+_MISSING_CODE: Final = re.compile(
+    r"^ModuleNotFoundError: |^Error( \[ERR_MODULE_NOT_FOUND\])?: Cannot find (module|package) "
+    r"|^Error: Could not find or load main class |java\.lang\.NoClassDefFoundError: (?!Could not initialize)"
+    r"|cannot load such file -- |error while loading shared libraries: "
+)
+"""The words of Python, Node.js, Java, Ruby and the dynamic linker."""
+MISSING_CODE_REMEDY: Final = "install that package where the program looks for it"
 _LINES_AFTER_FATAL: Final = 200
 """A program that has logged so many lines since a fatal error has survived it. Indented ones do not count."""
 _LINES_AFTER_EXCEPTION: Final = 10
+
+
+def find_missing_code(log: str) -> str:
+    """Return the line of a fatal error if it says that a package is not installed, which is no anomaly.
+
+    >>> find_missing_code("ModuleNotFoundError: No module named 'redis'")
+    "ModuleNotFoundError: No module named 'redis'"
+    >>> find_missing_code("ModuleNotFoundError: No module named 'ujson'\\nKeyError: 7")
+    ''
+    """
+    lines = remove_colours(log).splitlines()
+    fatal = find_fatal_line(lines)
+    line = lines[-1 if fatal is None else fatal] if lines else ""
+    return line.strip() if _MISSING_CODE.search(line) else ""
 
 
 def find_error_line(output: str, *, last: bool = False) -> str:

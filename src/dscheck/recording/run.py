@@ -61,6 +61,7 @@ from dscheck.recording.faults import (
 )
 from dscheck.recording.health import count_nodes, is_users_server, name_nodes
 from dscheck.recording.load import RealLoad
+from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
 from dscheck.recording.lookup import format_source, locate_source
 from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
@@ -410,6 +411,10 @@ class Run:
             if denials and (failures or findings):  # the sandbox may be the cause
                 seen = (findings or failures)[0].sentence.partition("\n")[0]
                 inconclusive.append(Doubt(f"{seen}, but {denials.pop(0)}", name="denied-write"))
+                failures, findings = [], []
+            if lacking := [(one, line) for one in failures if (line := find_missing_code(one.log))]:
+                reason = f"{lacking[0][0].sentence}, but it lacks a package ({lacking[0][1]})"
+                inconclusive.append(Doubt(reason, MISSING_CODE_REMEDY, name="missing-package"))
                 failures, findings = [], []
             was_cut_short = bool(findings or inconclusive)
             account = Account(untested=tuple(inconclusive)) + build_account(

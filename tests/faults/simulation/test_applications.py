@@ -395,6 +395,32 @@ def test_exit_is_a_violation_unless_the_role_restarts(record, restarts, code, te
     expect(record(*SIMULATED, code=role, name="More"), code, text)
 
 
+LATE_EXIT = """
+class More(Office):
+    roles = {{"extra": Role(["sh", "-c", {script!r}])}} | Office.roles
+
+    def start(self):
+        super().start()
+        while {waits} and self.servers[0].processes:
+            os.sched_yield()
+"""
+
+
+@pytest.mark.slow
+def test_a_role_that_exits_while_others_start_is_noticed(record):
+    code = "import os\n" + LATE_EXIT.format(script="sleep 0.3; exit 1", waits=True)
+    expect(record(*REAL, code=code, name="More"), 1, "extra exited with status 1")
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+def test_a_missing_package_is_no_violation(record, mode):
+    script = "sleep 0.5; echo \"ModuleNotFoundError: No module named 'celery'\"; exit 1"
+    code = "import os\n" + LATE_EXIT.format(script=script, waits=mode is REAL)
+    expect(record(*mode, code=code, name="More"), 3, "lacks a package", "celery")
+
+
 @pytest.mark.exhaustive
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 @supervised

@@ -12,6 +12,7 @@ from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import replication_levels
+from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
 from dscheck.simulation.checking import RunCheck
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
@@ -34,6 +35,12 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
         if host.isolation_failure:
             remedy += f" or with namespaces ({explain(host.isolation_failure)})"
         return Doubt(describe_denials(caveats), remedy, name=_SIMULATION)
+    if run.failure and run.failure.kind == "exit":
+        log = run.logs.get(run.failure.node, b"").decode(errors="replace")
+        if line := find_missing_code(log):
+            return Doubt(
+                f"{run.failure.node} lacks a package ({line})", MISSING_CODE_REMEDY, name=_SIMULATION
+            )
     if run.failure and run.failure.kind == "hang":
         remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
         if caveats.system_calls:
