@@ -71,7 +71,18 @@ def from_arguments[Request: DataclassInstance](
     return request_type(**values | overrides)
 
 
+def require_numbers(request: object, *names: str) -> None:
+    """The command line takes units, as in `150M` or `10s`, and so a caller may try them too."""
+    for name in names:
+        value = getattr(request, name)
+        if isinstance(value, str):
+            raise OptionError(
+                f"{name}={value!r}: write a plain number; sizes are in bytes, and times in seconds"
+            )
+
+
 def require_positive(request: object, *names: str) -> None:
+    require_numbers(request, *names)
     for name in names:
         value = getattr(request, name)
         if value is not None and value <= 0:

@@ -58,6 +58,7 @@ from model_checker.liveness.termination_detection import (
     TerminationDetection,
 )
 from model_checker.liveness.token_ring import TokenRing
+from support.doubts import decide_without_coverage
 
 pytestmark = pytest.mark.slow
 
@@ -90,7 +91,7 @@ def test_states_and_verdicts_match_tlc(model: type[Model], states: int, broken: 
     instance = model()
     satisfied = {method.name for kind in PROPERTIES for method in instance.declared(kind)} - broken
     result = explore(instance, properties=satisfied)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, states)
+    assert (decide_without_coverage(result), result.states) == (Verdict.HOLDS, states)
     for name in broken:
         assert explore(instance, properties=[name]).verdict is Verdict.VIOLATED, name
 

@@ -89,3 +89,9 @@ def test_the_number_of_workers_changes_nothing() -> None:
     for result in results:
         del result["cost"], result["request"]
     assert results[0] == results[1] == results[2]
+
+
+@pytest.mark.parametrize("options", [{"memory": "150M"}, {"time": "10s"}, {"depth": "3"}], ids=str)
+def test_a_number_as_text_is_refused(options):
+    with pytest.raises(ValueError, match="write a plain number"):
+        explore("two_phase_commit", **options)

@@ -24,7 +24,14 @@ from dscheck.checker.rules.direct.policy import Direct
 from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
-from dscheck.common.options import Option, OptionError, from_arguments, require_choice, require_positive
+from dscheck.common.options import (
+    Option,
+    OptionError,
+    from_arguments,
+    require_choice,
+    require_numbers,
+    require_positive,
+)
 from dscheck.common.resources import default_memory
 from dscheck.common.shared_options import (
     ACCEPT,
@@ -173,6 +180,7 @@ class Request:
     strict: Annotated[bool, STRICT] = False
 
     def __post_init__(self) -> None:
+        require_numbers(self, "depth")
         if self.depth is not None and self.depth < 0:
             raise OptionError(f"depth={self.depth!r}: write a number of steps, or None for no limit")
         require_positive(self, "states", "time", "memory", "walks", "length")
