@@ -165,6 +165,10 @@ class Watchdog(Thread):
             elif self.on_poll is not None:
                 self.on_poll(self._budget.elapsed())
 
+    def set_deadline(self, seconds: float | None) -> None:
+        """Replace the limit on time by one that begins now."""
+        self._budget, self.reached = Budget(Limits(seconds=seconds, memory=self._budget.memory)), None
+
     def stop(self) -> None:
         self._stopped.set()
         if self.is_alive():  # Ctrl-C may have interrupted `start`

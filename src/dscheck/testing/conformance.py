@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 from hypothesis import Phase, given, settings
@@ -16,11 +17,13 @@ from dscheck.checker.rules.audits.surroundings import run_precisely
 from dscheck.checker.search.invocation import quote_word
 from dscheck.common.account import Account, check_strictness, parse_accepted
 from dscheck.common.errors import DscheckError
+from dscheck.common.options import require_positive
 from dscheck.common.outcome import CheckFailed
 from dscheck.common.verdict import Verdict
+from dscheck.testing.model_based.call_timer import time_calls
 from dscheck.testing.model_based.check import Compare, check_conformance
 from dscheck.testing.model_based.cover import DEFAULT_LENGTH, CoverKind, CoverOptions
-from dscheck.testing.model_based.driver import Mismatch
+from dscheck.testing.model_based.driver import DriverError, Mismatch
 from dscheck.testing.model_based.python_driver import PythonDriver
 from dscheck.testing.model_based.result import Conformance
 from dscheck.testing.model_based.walker import ModelWalker
@@ -34,6 +37,7 @@ def conforms(
     steps: int | None = None,
     cover: CoverKind = "transitions",
     budget: int | None = None,
+    timeout: float | None = 30,
     accept: str | Iterable[str] = (),
     allow_vacuous: bool = False,
     strict: bool = False,
@@ -82,6 +86,7 @@ def conforms(
         cover: What to cover: "actions", "paths" or "transitions". Each includes those before it.
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
             `max_examples`, so 2,000, and ten times as much if that is likely to complete the cover.
+        timeout: The seconds that one call of the adapter may take; None for no limit.
         accept: The names of the doubts despite which the test passes, as its error gives them.
         allow_vacuous: Accept all doubts, even that no step was taken.
         strict: Fail also if a transition was not taken, or a variable was compared only sometimes.
@@ -94,6 +99,7 @@ def conforms(
     """
     __tracebackhide__ = True  # pytest would print this function's source with every failure
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
+    require_positive(SimpleNamespace(timeout=timeout), "timeout")
     length = DEFAULT_LENGTH if steps is None else max(0, steps)
     options = CoverOptions(
         kind=cover,
@@ -106,11 +112,16 @@ def conforms(
     strictness = Account(accepted=parse_accepted(accept), allow_vacuous=allow_vacuous, strict=strict)
 
     def check(instance: Model) -> tuple[str, Conformance]:
-        driver = PythonDriver(instance, adapter)
-        return driver.name, check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
+        with time_calls(timeout) as timer:
+            driver = PythonDriver(instance, adapter, timer)
+            return driver.name, check_conformance(
+                driver.walker, driver, options, _search_mismatch, strictness
+            )
 
     try:
         name, result = run_precisely(check, model if isinstance(model, Model) else model())
+    except DriverError as error:  # before the first run
+        raise DscheckError(f"the adapter hangs: {'; '.join(error.details)}") from None
     except SystemExit as raised:  # with status 0, it would end a script as if the test had passed
         raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:

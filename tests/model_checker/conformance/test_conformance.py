@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import threading
 from typing import Any
 
 import pytest
@@ -336,3 +337,13 @@ def test_a_model_takes_the_keys_of_a_dict_in_their_order_of_insertion():
     for adapter, steps in [(SmallestFirst, "3 steps"), (LargestFirst, "3 steps"), (Forgetful, "1 step")]:
         with pytest.raises(AssertionError, match=f"differs from Jobs after {steps}"):
             conforms(Jobs, adapter, steps=5, budget=100)
+
+
+@pytest.mark.exhaustive
+def test_an_adapter_that_hangs_is_undecided() -> None:
+    class Hangs(Lock):
+        def release(self, client: str) -> None:
+            threading.Event().wait()
+
+    with pytest.raises(DscheckError, match=r"(?s)stopped replying.*did not return.*test_conformance\.py"):
+        conforms(LockModel, Hangs, timeout=0.5)

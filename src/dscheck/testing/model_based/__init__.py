@@ -5,7 +5,7 @@
 * `search`: finds a way to each path through the model's methods.
 * `cover`: turns those into runs.
 * `driver`: performs each run in the implementation, and compares the states.
-* `python_driver`: the driver for an adapter that is a Python object.
+* `python_driver`, `call_timer`: the driver for an adapter that is a Python object.
 * `program_driver`, `process`, `json_values`: the driver for one that is a program.
 * `accounting`, `result`: report what was covered.
 * `export`: writes the runs to files instead of testing them.

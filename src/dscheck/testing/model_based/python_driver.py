@@ -31,6 +31,7 @@ from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_with_and
 from dscheck.common.new_builtins import FrozenDict
+from dscheck.testing.model_based.call_timer import CallTimer
 from dscheck.testing.model_based.driver import DIFFERS, Driver, DriverError
 from dscheck.testing.model_based.walker import FAULTS, Call, Guard, ModelWalker, StateKey, to_plain
 
@@ -43,8 +44,9 @@ _INITIAL: Final = "initial"
 
 
 class PythonDriver(Driver):
-    def __init__(self, model: Model, create: Callable[..., Any]) -> None:
+    def __init__(self, model: Model, create: Callable[..., Any], timer: CallTimer) -> None:
         """`create` makes an adapter; usually it is a class. Raises DscheckError if a method is missing."""
+        self._timer = timer
         self.name = getattr(create, "__name__", type(create).__name__)
         self.state_call = f"{self.name}.state()"
         self._create, self._needs_initial = create, _needs_initial(create)
@@ -115,7 +117,7 @@ class PythonDriver(Driver):
     def open_run(self, start: StateKey) -> Iterator[None]:
         keywords = {_INITIAL: to_plain(self.walker.decode_variables(start))} if self._needs_initial else {}
         with closing(asyncio.Runner(loop_factory=asyncio.new_event_loop)) as runner:  # it starts on first use
-            self._adapter = _BlockingAdapter(self._create, keywords, runner)
+            self._adapter = _BlockingAdapter(self._create, keywords, runner, self._timer)
             try:
                 yield
             finally:
@@ -127,6 +129,8 @@ class PythonDriver(Driver):
     def step(self, call: Call) -> None:
         try:
             getattr(self._adapter, self._name_in_adapter(call.name))(*call.plain_args)
+        except DriverError:
+            raise
         except (Exception, SystemExit) as raised:
             error = "".join(format_exception_only(raised)).strip()
             raise DriverError(DIFFERS, f"{self.name} does not allow the last step: {error}") from raised
@@ -190,9 +194,13 @@ class _BlockingAdapter:
     """An adapter whose methods return only when their work is done, even if they are asynchronous."""
 
     def __init__(
-        self, create: Callable[..., Any], keywords: Mapping[str, Any], runner: asyncio.Runner
+        self,
+        create: Callable[..., Any],
+        keywords: Mapping[str, Any],
+        runner: asyncio.Runner,
+        timer: CallTimer,
     ) -> None:
-        self._runner = runner
+        self._runner, self._timer = runner, timer
         members = (getattr(create, name, None) for name in dir(create))
         self._is_async = iscoroutinefunction(create) or any(map(iscoroutinefunction, members))
         """If so, plain methods run in the event loop too, because they may use it."""
@@ -203,6 +211,10 @@ class _BlockingAdapter:
         return partial(self._call, member) if callable(member) else member
 
     def _call(self, function: Callable[..., Any], *args: Any) -> Any:
+        with self._timer.limit_call():
+            return self._wait_for(function, *args)
+
+    def _wait_for(self, function: Callable[..., Any], *args: Any) -> Any:
         async def finish(start: Callable[[], Any]) -> Any:
             return await result if isawaitable(result := start()) else result
 
