@@ -3,11 +3,23 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import Any, Literal
 
 import pytest
 
-from dscheck import DscheckError, Model, Verdict, action, always, choose, explore, receive, replay, require
+from dscheck import (
+    DscheckError,
+    Model,
+    Verdict,
+    action,
+    always,
+    choose,
+    explore,
+    receive,
+    replay,
+    require,
+    var,
+)
 from dscheck.models.commit.two_phase_commit import CommitsOnMajority, TwoPhaseCommit
 from model_checker.ladder_models import (
     Anywhere,
@@ -194,3 +206,20 @@ def test_a_damaged_result_is_refused() -> None:
     del data["trace"]["steps"][0]["picks"]
     with pytest.raises(DscheckError, match=r"damaged: .*steps\[0\] has no field 'picks'"):
         replay(data, Overshoots())
+
+
+def test_the_choices_of_another_instance_do_not_make_a_replay_choose_orders():
+    class Taking(Model):
+        offers: set[tuple[int, int]] = var({(0, 5), (1, 6), (1, 7)})
+        taken: set[int] = var(set())
+
+        @action
+        def take(self, client: Literal[0, 1]):
+            self.taken.add(choose(sorted([price for owner, price in set(self.offers) if owner == client])))
+
+        @always
+        def is_cheap(self):
+            return 7 not in self.taken
+
+    replayed = replay(explore(Taking()).to_json(), Taking())
+    assert (replayed.differences, replayed.finding.name) == ((), "is_cheap")

@@ -281,7 +281,7 @@ class Retraced:
         whose name begins the saved label is run.
         """
         _, _, state = self.path[-1]
-        obstacle, wanted = "", sort_entries(saved.label)
+        obstacle, wanted, diverged = "", sort_entries(saved.label), list[int]()
         for tree, instance in enumerate(list(self._system.instances)):
             if instance.kind not in STEPS or not saved.label.startswith(instance.name):
                 continue
@@ -291,7 +291,7 @@ class Retraced:
                 picks = self._find_picks(tree, state, saved)
                 after, occurrence = self._system.apply_step(tree, state, picks)
             except HiddenState:  # the step now makes fewer choices, or has fewer options
-                require_saved_orders(self._system, tree, state)
+                diverged.append(tree)
                 if instance.label() == saved.label:
                     obstacle = f"{saved.label} can no longer choose {', '.join(saved.chosen)}"
                 continue
@@ -304,6 +304,8 @@ class Retraced:
                 return None
             raised = occurrence.exception
             obstacle = f"{saved.label} raises {raised!r}" if raised else f"{saved.label} is not enabled"
+        for tree in diverged:  # only now, since these may be other instances than the saved one
+            require_saved_orders(self._system, tree, state)
         return obstacle or self._explain_missing(saved, state)
 
     def _explain_missing(self, saved: Step, state: State) -> str:
