@@ -128,7 +128,9 @@ def run_commands(url: str) -> None:
     completed = dscheck("matrix", url, "--isolation", "read-committed", "--times", 1)
     assert re.search(r"read-committed +X +X", completed.output), completed.output
     Path("mine.py").write_text(WORKLOAD)
-    for number, load in enumerate((("log", "--isolation", "serializable"), ("mine.py", "--processes", 2))):
+    for number, load in enumerate(
+        (("log", "--isolation", "serializable"), ("mine.py", "--processes", 2, "--accept", "nothing-tested"))
+    ):
         completed = dscheck(
             "record", url, "--for", "0.1s", "--clients", 3, "--into", number, "--workload", *load
         )

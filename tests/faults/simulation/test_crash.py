@@ -294,7 +294,7 @@ def test_sqlite_needs_its_syncs(folder, setting, is_consistent, is_durable):
     with closing(sqlite3.connect(folder / "db")) as database:
         database.execute("create table t(x)")
     command = ["sqlite3", "db", f"pragma synchronous={setting}; insert into t values (randomblob(9000))"]
-    consistency = "sqlite3 db 'pragma integrity_check; select 1 from t limit 0' | grep -qx ok"
+    consistency = "test -s db && sqlite3 db 'pragma integrity_check; select 1 from t limit 0' | grep -qx ok"
     durability = (
         """rows=$(sqlite3 db 'select count(*) from t') && test "$DSCHECK_STATUS" != 0 -o "$rows" = 1"""
     )
