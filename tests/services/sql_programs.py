@@ -87,12 +87,12 @@ class SnapshotEngine(InnoDbEngine):
     snapshot_isolation = True
 
 
-class SnapshotMariaDB(sql.MariaDB):
-    snapshot_isolation = True
+class OlderMariaDB(sql.MariaDB):
+    snapshot_isolation = False
 
 
 ENGINES = {"postgres": PostgresEngine, "mariadb": InnoDbEngine, "mariadb-snapshot": SnapshotEngine}
-SERVICES = {"postgres": sql.Postgres, "mariadb": sql.MariaDB, "mariadb-snapshot": SnapshotMariaDB}
+SERVICES = {"postgres": sql.Postgres, "mariadb": OlderMariaDB, "mariadb-snapshot": sql.MariaDB}
 CONDITIONS = {
     "TRUE": {},
     **{f"id = {id_}": {"id": id_} for id_ in (1, 2, 3)},

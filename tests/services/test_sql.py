@@ -36,6 +36,7 @@ from services.sql_programs import (
     COMMIT,
     ENGINES,
     ROLLBACK,
+    SERVICES,
     Client,
     Delete,
     Insert,
@@ -428,11 +429,17 @@ def test_a_drain_at_repeatable_read_is_safe_on_postgres():
 
 
 @pytest.mark.slow
-def test_a_drain_at_repeatable_read_loses_a_job_on_mariadb():
+def test_a_drain_at_repeatable_read_fails_on_mariadb_or_loses_a_job_on_an_older_one():
     class OnMariaDB(Drain):
         product = MariaDB
 
-    assert explore(OnMariaDB()).finding.name == "no_job_is_lost"
+    class OnOlderMariaDB(Drain):
+        product = SERVICES["mariadb"]
+
+    result = explore(OnMariaDB())
+    assert result.verdict is Verdict.INVALID
+    assert "SerializationFailure" in str(result)
+    assert explore(OnOlderMariaDB()).finding.name == "no_job_is_lost"
 
 
 class OnCall(Model):

@@ -43,6 +43,7 @@ class ManualServer(Server):
             execute(self.admin, "CREATE DATABASE IF NOT EXISTS programs")
             for connection in (self.admin, *self.connections):
                 connection.select_db("programs")
+                execute(connection, "SET SESSION innodb_snapshot_isolation = ON")  # the default since 11.6.2
 
     def _reset(self):
         self._connect()
