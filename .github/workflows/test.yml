@@ -33,22 +33,22 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
-      - uses: actions/setup-go@v6 # Debian's Go, Node.js and Java are too old
+      - uses: actions/setup-go@v7 # Debian's Go, Node.js and Java are too old
         with:
           go-version: "1.27"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: 25
       - uses: mamba-org/setup-micromamba@v3 # for the newest Python, and some servers
       - run: rustup component add clippy rustfmt
-      - uses: actions/cache@v5 # .ci/full starts from nothing
+      - uses: actions/cache@v6 # .ci/full starts from nothing
         if: ${{ !(inputs.full || github.event_name == 'schedule') }}
         with:
           path: /var/tmp/dscheck-ci-0
