@@ -9,9 +9,10 @@ from xml.etree import ElementTree
 
 import pytest
 
-from dscheck import Model, explore
+from dscheck import Model, Node, always, budget, explore, process, var
 from dscheck.checker.search.reports.junit import render_junit
 from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.services import Store
 from model_checker import ladder_models
 from model_checker.ladder_models import Ladder, NotOneByOne, Overshoots, Raises, Stuck, Unreached
 
@@ -41,6 +42,56 @@ def test_a_finding_is_located_at_its_property(monkeypatch: pytest.MonkeyPatch) -
     steps = entry["codeFlows"][0]["threadFlows"][0]["locations"]
     assert [step["location"]["message"]["text"] for step in steps] == ["climb(c1)", "climb(c1)"]
     assert {"never_above", "stays_near", "arrives"} == {rule["id"] for rule in run["tool"]["driver"]["rules"]}
+
+
+def list_step_lines(model: Model) -> list[str]:
+    """Return the line of source at which each step of the counterexample is."""
+    [entry] = get_sarif_run(model)["results"]
+    steps = entry["codeFlows"][0]["threadFlows"][0]["locations"]
+    places = [step["location"]["physicalLocation"] for step in steps]
+    files = [Path(place["artifactLocation"]["uri"]).read_text("utf-8").splitlines() for place in places]
+    return [
+        lines[place["region"]["startLine"] - 1].strip() for lines, place in zip(files, places, strict=True)
+    ]
+
+
+def test_an_action_is_located_at_its_method(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(FILE.parent)
+    first = LINES[Overshoots.climb.__code__.co_firstlineno - 1].strip()
+    assert list_step_lines(Overshoots()) == [first, first]
+
+
+class Holder(Node):
+    has_lease: bool = var(False)
+
+
+class Leasing(Model):
+    crashes: int = budget("crash", 1)
+
+    def setup(self) -> None:
+        [self.store], [self.holder] = self.make(Store, 1, "store"), self.make(Holder, 1, "holder")
+
+    @process
+    async def run(self, holder: Holder) -> None:
+        await self.store.put("lease", 1, expires=True)
+        holder.has_lease = True
+
+    @always
+    def keeps_its_lease(self) -> bool:
+        return bool(self.crashes or self.store.data or not self.holder.has_lease)
+
+
+def test_a_process_is_located_at_its_statement_and_a_step_without_code_at_the_property(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.chdir(Path(__file__).parent)
+    lines = list_step_lines(Leasing())
+    assert set(lines) == {
+        'await self.store.put("lease", 1, expires=True)',
+        "holder.has_lease = True",
+        "@always",
+    }
+    assert lines.count("@always") == 2, "the crash, and the store's own step"
 
 
 def test_holds_has_no_sarif_result_and_undecided_is_a_warning() -> None:

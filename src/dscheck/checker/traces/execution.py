@@ -167,7 +167,7 @@ def _describe_statement(line: Line, own_file: str) -> SourceLine | None:
     if len(text) > _MAX_STATEMENT_LENGTH:
         text = text[: _MAX_STATEMENT_LENGTH - 1] + "…"
     place = f"line {statement.lineno}" if file == own_file else f"{Path(file).name}:{statement.lineno}"
-    return SourceLine(place, text)
+    return SourceLine(place, text, (file, statement.lineno))
 
 
 @lru_cache(maxsize=32)

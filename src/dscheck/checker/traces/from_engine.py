@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from inspect import isfunction
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
@@ -16,9 +17,11 @@ from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
+from dscheck.checker.notation.processes.calls import LateRequest
 from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.instances import EngineFinding
 from dscheck.checker.rules.slot import state_at
+from dscheck.checker.traces.finding import Location, locate
 from dscheck.checker.traces.hidden_changes import format_completely, hides_change
 from dscheck.checker.traces.itf_values import (
     EncodedValues,
@@ -30,6 +33,7 @@ from dscheck.checker.traces.itf_values import (
 from dscheck.checker.traces.listings import Listings, list_private_variables
 from dscheck.checker.traces.slicing import compute_slice
 from dscheck.checker.traces.trace import Change, OperationEvent, Step, Trace, TraceMessage
+from dscheck.common.user_frames import is_service_file, is_user_code
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -98,12 +102,24 @@ def build_step(
         encoded=_encode_step(system, occurrence, after, {change.variable for change in changes}),
         internal=tuple(change.variable for change in changes if change.variable in private),
         listings=tuple(Listings.of_state(system, after).list_changes(Listings.of_state(system, before))),
+        location=_locate_method(occurrence),
     )
     if not system.model.layout.processes:
         return step
     from dscheck.checker.traces.process_steps import describe_process_step  # it imports the translation
 
     return describe_process_step(system, occurrence, step, (before, after))
+
+
+def _locate_method(occurrence: Occurrence) -> Location | None:
+    """Return None for a fault, and for a method of a service."""
+    method, message = occurrence.instance.source, occurrence.delivered
+    if isinstance(message, LateRequest):
+        method = getattr(type(message.dst), message.request.method)
+    location = locate(method) if isfunction(method) else None
+    if location is None or not is_user_code(location.file) or is_service_file(location.file):
+        return None
+    return location
 
 
 def _list_additions(old: Sequence[TraceMessage], new: Sequence[TraceMessage]) -> tuple[TraceMessage, ...]:

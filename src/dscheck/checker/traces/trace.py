@@ -110,6 +110,8 @@ class SourceLine:
     place: str
     """``line 12``, or ``shop.py:12`` in another file than that of the process."""
     text: str
+    location: tuple[str, int] | None = field(default=None, compare=False, repr=False)
+    """Its file and line. JSON does not keep them."""
 
     def __str__(self) -> str:
         return f"{self.place}: {self.text}"
@@ -201,6 +203,8 @@ class Step:
     process: str = ""
     """For a step of a process: its instance, as in ``work(w1)``."""
     listings: tuple[ListingChange, ...] = ()
+    location: tuple[str, int] | None = field(default=None, compare=False, repr=False)
+    """The file and first line of its method, if that is the model's own code. JSON does not keep them."""
 
     @property
     def shown_changes(self) -> list[Change]:
@@ -244,7 +248,7 @@ class Step:
             "beside": None if self.irrelevant is None else list(self.irrelevant),
             "others": list(self.others),
             "printed": list(self.printed),
-            "source": [list(astuple(line)) for line in self.source],
+            "source": [[line.place, line.text] for line in self.source],
             "calls": list(map(asdict, self.calls)),
             "accessed": list(self.accessed),
             "internal": list(self.internal),

@@ -68,7 +68,9 @@ def _build_violation_entry(result: Result) -> dict[str, Any]:
         "locations": [{"physicalLocation": _locate(result, finding.location)}],
     }
     if result.trace is not None:
-        flow: dict[str, Any] = {"threadFlows": [{"locations": _list_steps(result.trace)}]}
+        flow: dict[str, Any] = {
+            "threadFlows": [{"locations": _list_steps(result, result.trace, finding.location)}]
+        }
         if finding.fairness is not None:
             flow["message"] = {
                 "text": "\n".join(f"{fact.label}: {fact.text}" for fact in list_facts(finding))
@@ -77,18 +79,23 @@ def _build_violation_entry(result: Result) -> dict[str, Any]:
     return entry
 
 
-def _list_steps(trace: Trace) -> list[dict[str, Any]]:
-    """Return all steps. The repeated rounds of a long trace are "unimportant", so a viewer may hide them."""
-    steps: list[dict[str, Any]] = [{"location": {"message": {"text": step.label}}} for step in trace.steps]
+def _list_steps(result: Result, trace: Trace, fallback: Location | None) -> list[dict[str, Any]]:
+    """Return all steps. The repeated rounds of a long trace are "unimportant", so a viewer may hide them.
+
+    GitHub refuses the file if a step has no place. So one without code, such as a crash, is at `fallback`.
+    """
+    steps: list[dict[str, Any]] = []
+    for step in trace.steps:
+        place = (step.source[-1].location if step.source else None) or step.location or fallback
+        steps.append(
+            {"location": {"physicalLocation": _locate(result, place), "message": {"text": step.label}}}
+        )
     for fold in list_folds(trace):
         for step in steps[fold.first - 1 : fold.last]:
             step["importance"] = "unimportant"
     return steps
 
 
-def _locate(result: Result, place: Location | None) -> dict[str, Any]:
-    file = place.file if place is not None else result.origin.file or result.origin.module
-    location: dict[str, Any] = {"artifactLocation": {"uri": quote(make_relative(file))}}
-    if place is not None:
-        location["region"] = {"startLine": place.line}
-    return location
+def _locate(result: Result, place: tuple[str, int] | None) -> dict[str, Any]:
+    file, line = place or (result.origin.file or result.origin.module, 1)
+    return {"artifactLocation": {"uri": quote(make_relative(file))}, "region": {"startLine": line}}
