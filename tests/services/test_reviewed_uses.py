@@ -1,6 +1,7 @@
 """A pass names the lines at which a model gets less from a service than it seems to."""
 
 import re
+from collections import Counter
 from functools import partial
 
 import pytest
@@ -93,6 +94,52 @@ def test_properties_scripts_assertions_and_namesakes_get_none():
     result = search(Observes())
     assert list_mistakes(result) == ()
     assert not any("test_reviewed_uses.py" in text for text in result.account.assumptions)
+
+
+class Repository:
+    def __init__(self, database):
+        self.database = database
+
+    def count(self):
+        return len(self.database.rows("t"))
+
+
+def test_a_service_is_followed_through_locals_containers_and_objects():
+    class Indirect(Base):
+        def get_cache(self):
+            return self.redis
+
+        @process
+        async def run(self, w: Worker):
+            first, second = self.get_cache(), {"jobs": self.queue}["jobs"]
+            self.seen = len(first.data) + len(second.ready) + Repository(self.db).count()
+            for log in [self.kafka]:
+                self.seen += log.lag("g")
+            await self.db.select("t")
+
+    quoted = {re.search(r"`(.*)` is for", text)[1] for text in list_mistakes(search(Indirect()))}
+    assert quoted == {"first.data", "second.ready", "self.database.rows", "log.lag"}
+
+
+def get_version(page):
+    return page.version
+
+
+def test_a_name_alone_is_not_taken_for_a_member_of_a_service():
+    class Edits(Base):
+        def setup(self):
+            super().setup()
+            self.db.insert("t", version=0, data=0, lag=0)
+
+        @process
+        async def run(self, w: Worker):
+            [redis] = await self.db.select("t")
+            self.seen = redis.version + redis.data + redis.lag + get_version(redis)
+            self.seen += len(list(Counter("a").elements()))
+            if cached := await self.redis.get("page"):
+                self.seen += cached.version + cached.poll(1.0)
+
+    assert list_mistakes(search(Edits())) == ()
 
 
 def test_an_inspection_in_a_guard_is_an_assumption():

@@ -10,6 +10,7 @@
     truth.py          require(self.is_ready), without the call
     unused.py         self.count + 1 as a statement; a method that lacks its @action
     service_uses.py   self.db.rows(...) in a process; a consumer that skips all records
+    service_references.py   finds the services that an expression stands for
     sleeps.py         time.sleep(1) for a pause of a process
     cleanups.py       a generator whose `finally` a loop of a process skips
     unstarted.py      self.acquire(me), without `yield from` or `await`

@@ -15,34 +15,32 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Container, Iterator, Sequence
-from inspect import getattr_static, unwrap
-from types import FunctionType
+from inspect import unwrap
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.marks import list_remote_methods
 from dscheck.checker.notation.presentation import is_service
 from dscheck.checker.notation.usage import Remark, Usage, list_distinct_starts, reading_start
 from dscheck.checker.search.lint.methods import Method, list_methods, quote
+from dscheck.checker.search.lint.service_references import ServiceReferences
 from dscheck.common.account import Account, Doubt, name_doubt
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
-    from dscheck.checker.notation.nodes import Node
 
 _INSPECTIONS: Final = "_dscheck_inspections"
 
 
 def review_service_uses(model: Model) -> Account:
-    services = list(filter(is_service, model.layout.nodes))
-    if not services or not model.layout.processes:
+    if not any(map(is_service, model.layout.nodes)) or not model.layout.processes:
         return Account()
     methods = list_methods(model)
+    references = ServiceReferences(model, methods)
     remarks: list[Remark] = []
     for method in _select_process_code(model, methods):
-        remarks += _find_inspections(method, services, methods)
-        remarks += _review_calls(method, services, methods)
-        if any(hasattr(service, "subscribe") for service in services):
-            remarks += _find_poll_timeouts(method, methods)
+        remarks += _find_inspections(method, references)
+        remarks += _review_calls(method, references)
+        remarks += _find_poll_timeouts(method, references)
     distinct = dict.fromkeys(remarks)
     return Account(
         assumptions=tuple(one.text for one in distinct if not one.doubt_name),
@@ -79,9 +77,7 @@ def _runs_at_service(method: Method, processes: Container[object]) -> bool:
     return is_remote or method.function in processes
 
 
-def _find_inspections(
-    method: Method, services: Sequence[Node], methods: Sequence[Method]
-) -> Iterator[Remark]:
+def _find_inspections(method: Method, references: ServiceReferences) -> Iterator[Remark]:
     """An assertion or a print changes no run. A guard usually stands for a loop that polls."""
     observing = _list_parts(method, "print") | {
         part for node in method.syntax_nodes if isinstance(node, ast.Assert) for part in ast.walk(node)
@@ -90,8 +86,8 @@ def _find_inspections(
     for node in method.syntax_nodes:
         if not isinstance(node, ast.Attribute) or node in observing:
             continue
-        declaring = [one for one in services if node.attr in getattr(one, _INSPECTIONS, ())]
-        for service in _select_owners(method, node, declaring, methods)[:1]:
+        declaring = [one for one in references.services if node.attr in getattr(one, _INSPECTIONS, ())]
+        for service in references.select_owners(method, node, declaring)[:1]:
             remedy = getattr(service, _INSPECTIONS)[node.attr]
             if node in in_guards:
                 text = f"{quote(node)} shows the current state, without a call (or {remedy} in a loop)"
@@ -111,8 +107,8 @@ def _list_parts(method: Method, function: str) -> set[ast.AST]:
     return {part for call in named for part in ast.walk(call)}
 
 
-def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Method]) -> Iterator[Remark]:
-    reviewing = [service for service in services if hasattr(service, "_review_call")]
+def _review_calls(method: Method, references: ServiceReferences) -> Iterator[Remark]:
+    reviewing = [service for service in references.services if hasattr(service, "_review_call")]
     for call in method.syntax_nodes:
         if not (isinstance(call, ast.Call) and isinstance(call.func, ast.Attribute)):
             continue
@@ -120,7 +116,7 @@ def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Me
         if len(keywords) < len(call.keywords):  # `**options` may pass anything
             continue
         having = [service for service in reviewing if hasattr(type(service), call.func.attr)]
-        for service in _select_owners(method, call.func, having, methods):
+        for service in references.select_owners(method, call.func, having):
             usage = Usage(service.layout)
             for start in list_distinct_starts(service.layout, service):
                 with reading_start(method.model, start):
@@ -129,32 +125,13 @@ def _review_calls(method: Method, services: Sequence[Node], methods: Sequence[Me
                     yield remark._replace(text=method.locate(call, remark.text))
 
 
-def _find_poll_timeouts(method: Method, methods: Sequence[Method]) -> Iterator[Remark]:
+def _find_poll_timeouts(method: Method, references: ServiceReferences) -> Iterator[Remark]:
     """The first argument of `poll` is a timeout in Kafka's clients, but a number of records in a `Log`."""
-    if any(other.node.name == "poll" for other in methods):
-        return
+    logs = [service for service in references.services if hasattr(service, "subscribe")]
     for node in method.syntax_nodes:
         match node:
-            case ast.Call(ast.Attribute(attr="poll"), [ast.Constant(float(number)), *_]):
+            case ast.Call(ast.Attribute(attr="poll") as poll, [ast.Constant(float(number)), *_]):
+                if not references.select_owners(method, poll, logs):
+                    continue
                 text = f"{quote(node)} sets max_records to {number}; for a timeout, write poll(wait=False)"
                 yield Remark(method.locate(node, text), name_doubt("poll-timeout", method.node.name))
-
-
-def _select_owners(
-    method: Method, node: ast.Attribute, services: Sequence[Node], methods: Sequence[Method]
-) -> list[Node]:
-    """Return those of these services that may stand before the dot.
-
-    Without a known class, as for a helper's parameter, any service may, if it is a method that the user's
-    classes lack. An attribute such as `data` is too common for that, and needs a name that holds a service.
-    """
-    if not services:
-        return []
-    name = ast.unparse(node.value).rpartition(".")[2]
-    holders = (method.model, *method.model.layout.nodes)
-    named = [one for one in services if any(vars(holder).get(name) is one for holder in holders)]
-    if classes := method.list_owner_classes(node):
-        return [service for service in named or services if type(service) in classes]
-    if any(other.node.name == node.attr for other in methods):
-        return named
-    return named or [one for one in services if type(getattr_static(type(one), node.attr)) is FunctionType]
