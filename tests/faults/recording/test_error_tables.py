@@ -13,6 +13,8 @@ from unittest.mock import Mock
 import pytest
 
 from dscheck import DscheckError
+from dscheck.recording.network.hosts import Network
+from dscheck.recording.processes import NotReadyError
 from dscheck.recording.systems.brokers.kafka import Kafka
 from dscheck.recording.systems.brokers.nats import Nats
 from dscheck.recording.systems.brokers.rabbitmq import RabbitMQ
@@ -419,6 +421,23 @@ def test_a_nats_cas_expects_the_message_that_it_read(play):
     assert read.endswith(b'{"last_by_subj": "value.1"}\r\n')
     assert b"HPUB value.1 " in write
     assert write.endswith(b"Nats-Expected-Last-Subject-Sequence: 3\r\n\r\n2\r\n")
+
+
+def test_nats_has_at_most_the_five_replicas_of_a_stream(tmp_path):
+    with pytest.raises(DscheckError, match="nats supports 1 to 5 nodes, not 6"):
+        Nats(tmp_path, network=Network(6))
+
+
+def test_the_reason_why_nats_refuses_its_stream_is_reported(create, monkeypatch):
+    def wait_in_vain(is_ready, goal):
+        assert not is_ready()
+        raise NotReadyError("nats-server was not ready", "an unrelated line", "wait longer")
+
+    Script(monkeypatch, encode_nats({"error": {"description": "insufficient storage resources available"}}))
+    system = create(Nats)
+    system.servers = [SimpleNamespace(wait_until=wait_in_vain)]
+    with pytest.raises(NotReadyError, match="its last reply was 'insufficient storage"):
+        system._create_stream()
 
 
 def test_a_nats_stream_exists_only_if_the_server_confirms_its_creation(create, monkeypatch):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 from pathlib import Path
-from shutil import which
+from shutil import copyfile, which
 
 import pytest
 
@@ -100,6 +100,7 @@ def test_old_or_wrong_program_is_refused(system: str, output: str, message: str,
     [
         ("record redis --program missing", "missing is not an executable file"),
         ("record redis --program .", "contains no executable redis-server"),
+        ("record zookeeper --program .", "contains no executable zkServer.sh"),
         ("record sqlite --program x", "sqlite has no server program"),
         ("matrix sqlite --program x", "sqlite has no server program"),
         ("matrix sqlite duckdb --program x", "exactly one SYSTEM"),
@@ -110,6 +111,28 @@ def test_impossible_choice_is_refused(arguments: str, message: str) -> None:
     assert result.exit_code != 0
     assert message in result.output
     assert not os.listdir()
+
+
+def test_a_zookeeper_without_its_jars_is_refused(tmp_path: Path) -> None:
+    write_program(tmp_path / "source" / "bin" / "zkServer.sh")
+    with (
+        pytest.raises(DscheckError, match="source/lib has no jar of ZooKeeper"),
+        load_system_class("zookeeper").started(program="source"),
+    ):
+        pass
+
+
+@pytest.mark.parametrize("name", [system_param("zookeeper")])
+def test_zookeeper_runs_from_the_folder_of_a_release(name: str, tmp_path: Path) -> None:
+    """The folder has Apache's layout, and Debian's jars."""
+    write_program(tmp_path / "release" / "bin" / "zkServer.sh")
+    jars = tmp_path / "release" / "lib"
+    jars.mkdir()
+    for source, target in (("zookeeper", "zookeeper-3.8.0"), ("slf4j-simple", "slf4j-simple-1.7")):
+        copyfile(f"/usr/share/java/{source}.jar", jars / f"{target}.jar")
+    with load_system_class(name).started(program="release") as system:
+        assert system.version().startswith("ZooKeeper 3.")
+        assert str(jars / "zookeeper-3.8.0.jar") in " ".join(map(str, system.servers[0]._command))
 
 
 def test_running_system_is_checked_too(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -27,7 +27,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 
 from dscheck.recording.network.hosts import Host
-from dscheck.recording.processes import Server, find_free_port
+from dscheck.recording.processes import NotReadyError, Server, find_free_port
 from dscheck.recording.runtime import token_hex
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.findings import require_present
@@ -67,13 +67,15 @@ class Nats(System):
     server_program = Program("nats-server", "nats-server", "NATS", ("usr/sbin",))
     levels: ClassVar = dict.fromkeys(("leader", "direct"), "")
     offers = ("registers", "set", "queue", "log")
-    sizes = range(1, 10)
+    sizes = range(1, 6)  # each node has a replica, and a stream has at most five
     election_seconds = 5.0
     advertises = True
     _setting_rules = SettingRules(
         reserved="^(cluster|gateway|leaf|websocket|ws$|mqtt|http|net$|include|auth|accounts|operator|resolver)"
         "|advertise|syslog|^server_name$|^jetstream(_(store|storedir|enabled?|domain))?$"
     )
+    _refusal = ""
+    """The server's last reason not to create the stream."""
 
     def start(self) -> None:
         hosts = self.network.hosts
@@ -102,7 +104,7 @@ class Nats(System):
             command = [str(nats), "--jetstream", *(f"--{key}={value}" for key, value in options.items())]
             self.servers.append(Server(command, self.folder / f"{name}.log", host=host))
         self.restart(range(len(hosts)))
-        self.servers[0].wait_until(self._try_create_stream, "the stream to be created")
+        self._create_stream()
         self.servers[0].wait_until(lambda: self.leader() is not None, "the stream to have a leader")
         self.server_settings.confirm(*self.server_settings)  # NATS refuses unknown fields and invalid values
 
@@ -123,12 +125,23 @@ class Nats(System):
         file.write_text("\n".join([*server, "jetstream {", *jetstream, "}", ""]), "utf-8")
         return file
 
+    def _create_stream(self) -> None:
+        try:
+            self.servers[0].wait_until(self._try_create_stream, "the stream to be created")
+        except NotReadyError as error:
+            if not self._refusal:
+                raise
+            advice = f"check the settings, or {error.advice}"
+            raise NotReadyError(error.summary, f"its last reply was {self._refusal!r}", advice) from None
+
     def _try_create_stream(self) -> bool:
         """Return whether the stream could be created, which requires that the cluster has formed."""
         subjects = ["value.*", "element.*", "job.*", "record.*"]
         config = {"name": _STREAM, "subjects": subjects, "max_msgs_per_subject": 1}
         config |= {"num_replicas": len(self.ports), "storage": "file", "allow_direct": True}
-        return "config" in self._call_stream_api(0, "CREATE", config)
+        reply = self._call_stream_api(0, "CREATE", config)
+        self._refusal = reply.get("error", {}).get("description", self._refusal)
+        return "config" in reply
 
     def _call_stream_api(self, node: int, action: str, options: object = None) -> dict[str, Any]:
         """Return a node's reply to a stream request, or an empty dictionary if it does not respond."""

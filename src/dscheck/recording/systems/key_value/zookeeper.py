@@ -17,14 +17,26 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 from zipfile import ZipFile
 
+from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, build_java_command, find_free_port, find_program
 from dscheck.recording.systems.findings import require_present
 from dscheck.recording.systems.invalid import mark_invalid
+from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.server_settings import SettingRules, format_properties
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
-_JAR_FOLDER: Final = "usr/share/java"
+_DEBIAN_HOME: Final = "usr/share/zookeeper"
+_DEBIAN_JARS: Final = "usr/share/java"
+_LOGBACK: Final = """\
+<configuration>
+  <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
+    <encoder><pattern>%level %logger - %message%n</pattern></encoder>
+  </appender>
+  <root level="INFO"><appender-ref ref="out"/></root>
+</configuration>
+"""
+"""Without a configuration, the logger of Apache's releases would print each request."""
 _MAIN_CLASS: Final = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 _SESSION_TIMEOUT_MS: Final = 60_000
 _SETTINGS: Final = {
@@ -56,17 +68,20 @@ class ZooKeeper(System):
     """A `local` read may be stale. A `synced` read first waits for the node to catch up with the leader."""
 
     name = "zookeeper"
+    server_program = Program("zkServer.sh", "zookeeper", folders=(f"{_DEBIAN_HOME}/bin",))
+    """The script only shows where the jars are, and is never run."""
     levels: ClassVar = dict.fromkeys(("local", "synced"), "")
     sizes = range(1, 10)
     _setting_rules = SettingRules(reserved="^(server_|admin_|4lw|jmx|metricsprovider)|listenonall|factory$")
 
     def start(self) -> None:
         hosts = self.network.hosts
-        jars = [
-            find_program(f"{name}.jar", _JAR_FOLDER, package="zookeeper")
-            for name in ("zookeeper", "slf4j-simple")
-        ]
+        jars = _list_jars(self.find_server())
         self._require_known_settings(jars[0])
+        logging = []
+        if any(jar.name.startswith("logback") for jar in jars):
+            (self.folder / "logback.xml").write_text(_LOGBACK, "utf-8")
+            logging.append(f"-Dlogback.configurationFile={self.folder / 'logback.xml'}")
         self.ports = [find_free_port() for _ in hosts]
         # one port for replication, and one for elections
         peers = [f"{host.address}:{find_free_port()}:{find_free_port()}" for host in hosts]
@@ -80,7 +95,7 @@ class ZooKeeper(System):
             (folder / "myid").write_text(str(number), "utf-8")
             properties = {"forceSync": "yes" if self.syncs else "no", **self.server_settings}
             options = [f"-Dzookeeper.{name}={value}" for name, value in properties.items()]
-            command = [*build_java_command(*jars), *options, _MAIN_CLASS, folder / "settings"]
+            command = [*build_java_command(*jars), *logging, *options, _MAIN_CLASS, folder / "settings"]
             self.servers.append(Server(command, self.folder / f"node-{number}.log", host=host))
         self.launch()
         self.server_settings.confirm("forceSync", *_NUMBERS)
@@ -122,6 +137,20 @@ class ZooKeeper(System):
             return 0 if modes[0] else None
         is_healthy = sorted(modes) == ["follower"] * (len(modes) - 1) + ["leader"]
         return modes.index("leader") if is_healthy else None
+
+
+def _list_jars(script: Path) -> list[Path]:
+    """Return the class path of the installation that has this script, with the server's own jar first."""
+    home = script.resolve().parent.parent
+    if home == Path("/", _DEBIAN_HOME):
+        names = ("zookeeper.jar", "slf4j-simple.jar")
+        return [find_program(name, _DEBIAN_JARS, package="zookeeper") for name in names]
+    servers = sorted(home.glob("lib/zookeeper-[0-9]*.jar"))
+    if not servers:
+        raise DscheckError(
+            f"{home / 'lib'} has no jar of ZooKeeper: give `--program` the folder of Apache's binary release"
+        )
+    return [servers[-1], *sorted(set(home.glob("lib/*.jar")) - set(servers))]
 
 
 def _list_properties(jar: Path) -> list[str]:
