@@ -13,6 +13,7 @@ from dscheck.services import (
 
 CRASH = "CRASH"
 """In place of a statement: the server is killed, and starts again."""
+_ONLY_THE_SERVER_CRASHES = ("unused-budget:crashes",)
 
 
 class Program(Model):
@@ -418,6 +419,7 @@ class AsynchronousCommit(Counting):
     """Asynchronous Commit: a crash loses a commit that was acknowledged."""
 
     assumed = "loses no commit"
+    accepted_doubts = _ONLY_THE_SERVER_CRASHES
     crashes: int = budget("crash", 1)
     settings = ("SET synchronous_commit = off",)
     clients = (("UPDATE counters SET value = value + 1", CRASH),)
@@ -686,6 +688,7 @@ class CounterAfterRestart(Numbering):
     """AUTO_INCREMENT Handling in InnoDB: after a restart, the id of an ignored insert moves the counter."""
 
     assumed = "the next generated id"
+    accepted_doubts = _ONLY_THE_SERVER_CRASHES
     crashes: int = budget("crash", 1)
     clients = (
         (
@@ -706,6 +709,7 @@ class UnflushedCommit(Numbering):
     """InnoDB System Variables: with `innodb_flush_log_at_trx_commit = 0`, a crash loses commits."""
 
     assumed = "loses no commit"
+    accepted_doubts = _ONLY_THE_SERVER_CRASHES
     crashes: int = budget("crash", 1)
     settings = ("SET GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL innodb_flush_log_at_timeout = 2700",)
     clients = (("INSERT INTO t (i) VALUES (2)", CRASH),)
