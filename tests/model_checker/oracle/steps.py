@@ -63,7 +63,7 @@ def deliveries(state: State, message: Message) -> Iterator[Step]:
     event = (message.src, message.dst) if state.network.kind == "fifo" and not is_late else (message,)
     for step in run_method(handler.name, state, rest, handler.function, message.dst, message):
         yield with_fairness(step, handler, event)
-    if (spent := spend(state, "duplicate")) is not None:
+    if not is_late and (spent := spend(state, "duplicate")) is not None:
         yield from run_method("duplicate", spent, state.network, handler.function, message.dst, message)
 
 
@@ -142,7 +142,8 @@ def crashes(state: State) -> Iterator[Step]:
 def losses(state: State) -> Iterator[Step]:
     if (spent := spend(state, "lose")) is not None:
         for message in state.network.heads():
-            yield Step("lose", spent.updated({}, state.network.without(message)))
+            if not isinstance(message, LateRequest):  # a call has its fault when it is made
+                yield Step("lose", spent.updated({}, state.network.without(message)))
 
 
 def partitions(state: State) -> Iterator[Step]:

@@ -94,6 +94,7 @@ from dscheck.checker.notation.parameters import budget, param
 from dscheck.checker.notation.pinned import Count
 from dscheck.checker.notation.processes.calls import Caller, called_method, caller, must_await, remote
 from dscheck.checker.notation.processes.declaration import Steps, at, process
+from dscheck.checker.notation.processes.one_way import one_way
 from dscheck.checker.notation.properties import (
     always,
     always_eventually,
@@ -161,6 +162,7 @@ __all__ = [
     "must_await",
     "mutant",
     "now",
+    "one_way",
     "param",
     "process",
     "receive",

@@ -33,7 +33,8 @@ from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.processes.calls import LateRequest, declare_late_handler
+from dscheck.checker.notation.processes.calls import LateRequest
+from dscheck.checker.notation.processes.late_handler import declare_late_handler
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.ranges import ParameterRange, Ranges, class_of, list_arguments
 from dscheck.checker.notation.views import VIEW
@@ -70,7 +71,9 @@ class Behaviour:
         if layout.processes:
             self._replace_processes()
             has_faults = layout.can_happen("lose") or layout.can_happen("crash")
-            if layout.remote_nodes and (has_faults or layout.precision.cancels_calls):
+            if layout.remote_nodes and (
+                has_faults or layout.precision.cancels_calls or layout.has_one_way_calls
+            ):
                 self._add_late_handler()
         if not self.declared("action") and not self.declared("receive"):
             raise ModelError(

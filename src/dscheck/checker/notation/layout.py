@@ -49,6 +49,7 @@ from dscheck.checker.notation.precision import (
     requested_precision,
 )
 from dscheck.checker.notation.processes.calls import caller
+from dscheck.checker.notation.processes.one_way import has_one_way_methods
 from dscheck.checker.notation.processes.registry import Processes, hide_frames
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.real_objects import load_links
@@ -149,8 +150,9 @@ class Layout:
         """The marked methods of the model and of its nodes."""
         self.remote_nodes: list[Node] = []
         """Those that have a @remote method."""
+        self.has_one_way_calls = False
         self.crash_counts: dict[Node, Place] = {}
-        """The place of each node's number of crashes; empty unless the model uses `caller()`."""
+        """The place of each node's number of crashes; empty unless the model uses `caller()` or @one_way."""
         self.processes = Processes()
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
@@ -406,6 +408,7 @@ class Layout:
         self.declared = list_declared(type(self.model), self.nodes)
         remote_classes = set(filter(list_remote_methods, set(map(type, self.nodes))))
         self.remote_nodes = [node for node in self.nodes if type(node) in remote_classes]
+        self.has_one_way_calls = any(map(has_one_way_methods, self.remote_nodes))
         for node in self.remote_nodes:
             check_settings(node)
         places = self._add_budgets()
@@ -420,7 +423,7 @@ class Layout:
             if "restart" in self.budgets:
                 self.up[node] = self._add_builtin("up", node, True)
                 places.append(self.up[node])
-            if "crash" in self.budgets and id(caller) in self.code.with_setup:
+            if "crash" in self.budgets and (self.has_one_way_calls or id(caller) in self.code.with_setup):
                 self.crash_counts[node] = place = self._add(node, "times crashed")
                 self._builtin_defaults[place] = 0
                 places.append(place)

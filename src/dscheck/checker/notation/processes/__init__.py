@@ -12,6 +12,8 @@ that takes a frame, runs up to the next `yield`, and returns the next frame.
     declaration.py    `process` and `at`
     calls.py          `remote` and `caller`
     cancellation.py   loses or delays the request of a cancelled call
+    one_way.py        calls that get no reply
+    late_handler.py   runs the requests that have become messages
     accesses.py       lets a service declare what is private to a process
     instances.py      a process in one model: its variable, and the functions that advance it
     registry.py       all processes of a model, and their variables

@@ -6,7 +6,8 @@
 
 With a budget for losses, the second step may instead lose the request, lose the reply, or delay the request.
 The caller then gets a TimeoutError. A delayed request becomes a message, whose handler runs the method. So
-may a request whose caller crashes before the second step, or cancels the call; see cancellation.py.
+may a request whose caller crashes before the second step, or cancels the call; see cancellation.py. For
+calls without a reply, see one_way.py.
 
 Arguments and results are copied, as they are on a network.
 """
@@ -17,7 +18,7 @@ import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from contextvars import ContextVar
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import wraps
 from inspect import (
     GEN_CREATED,
@@ -43,10 +44,8 @@ from dscheck._engine import NeedsTracking
 from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.adapters import is_copied_by_value
 from dscheck.checker.notation.codec import pack, unpack
-from dscheck.checker.notation.marks import REMOTE, Declared, list_remote_methods, mark_of
+from dscheck.checker.notation.marks import REMOTE, mark_of
 from dscheck.checker.notation.messages import Message, format_route
-from dscheck.checker.notation.network import InFlight
-from dscheck.checker.notation.node_methods import generate_function
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import current_run, require_run
 from dscheck.checker.notation.source import format_line
@@ -54,7 +53,7 @@ from dscheck.checker.notation.values import format_value
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.layout import Layout
+    pass
 
 
 _NO_REPLIES: Final = (
@@ -68,6 +67,9 @@ _NO_REPLIES: Final = (
     MemoryError,
 )
 """These exceptions of a remote method end its step. Most are mistakes, which a lost reply must not hide."""
+
+
+type _Perform = Callable[[Node, Request], Generator[Any, Any, Any]]
 
 
 class PendingCall[T](Awaitable[T], Protocol):
@@ -90,11 +92,17 @@ def remote[N: Node, **P, T](
     Raises:
         ModelError: The method is a generator, an `async def`, or has another mark.
     """
+    return declare_remote(method, remote, perform_call)
+
+
+def declare_remote(method: Callable[..., Any], decorator: Callable[..., Any], perform: _Perform) -> Any:
+    """Wrap a method, so that a process which calls it runs the helper `perform` instead."""
+    mark = f"@{decorator.__name__}"
     if not isfunction(method) or mark_of(method):
-        raise ModelError("@remote: write it right above `def name(self, ...)`, without @action or the like")
+        raise ModelError(f"{mark}: write it right above `def name(self, ...)`, without @action or the like")
     if isgeneratorfunction(method) or iscoroutinefunction(method):
         raise ModelError(
-            f"{method.__qualname__}: a @remote method runs atomically; write it with `def` and without "
+            f"{method.__qualname__}: a {mark} method runs atomically; write it with `def` and without "
             "`yield`, and use require(...) to wait"
         )
 
@@ -103,11 +111,11 @@ def remote[N: Node, **P, T](
         scope = get_scope()
         if scope is not None and not scope.is_in_method:
             request = Request(method.__name__, arguments, tuple(keywords.items()))
-            return scope.make_call(node, request, sys._getframe(1))
+            return scope.make_call(node, request, perform, sys._getframe(1))
         with _OutermostMethod(node, method.__name__, is_remote=scope is not None):
             return method(node, *arguments, **keywords)
 
-    vars(call_remotely)[REMOTE] = remote
+    vars(call_remotely)[REMOTE] = decorator
     return call_remotely
 
 
@@ -224,7 +232,7 @@ CANCELLATION: Final = "cancel"
 
 
 class LateRequest(Message):
-    """A request whose caller has timed out, crashed or cancelled the call."""
+    """A request whose caller has timed out, crashed or cancelled the call, or expects no reply."""
 
     _ignores_network_kind = True
 
@@ -232,7 +240,8 @@ class LateRequest(Message):
     origin: Caller
     serial: tuple[str, int, int]
     """The fault, its remaining budget, and the number of equal requests that it has delayed before. So a
-    network does not merge two equal requests."""
+    network does not merge two equal requests. For a one-way request, the numbers are those of its
+    predecessor and its own."""
 
     @property
     def is_cancelled(self) -> bool:
@@ -309,16 +318,20 @@ class CallScope:
                 f"{dropped[0]} never runs; write `await` right before it, or `yield from` in a generator"
             )
 
-    def make_call(self, node: Any, request: Request, frame: FrameType) -> Generator[Any, Any, Any]:
+    def make_call(
+        self, node: Any, request: Request, perform: _Perform, frame: FrameType
+    ) -> Generator[Any, Any, Any]:
         """Return the helper of a call that this frame makes."""
         text = f"{node}.{request.method}(...)"
         if not isinstance(node, Node):
             raise ModelError(f"{type(node).__name__}.{request.method}: @remote is for the methods of a Node")
-        call = perform_call(node, _copy(request, f"an argument of {text}"))
+        call = perform(node, _copy(request, f"an argument of {text}"))
         self.note_call(call, text, frame)
         return call
 
     def note_call(self, call: Generator[Any, Any, Any], text: str, frame: FrameType) -> None:
+        """A helper may return the call that it has made, and is then the one that the user has written."""
+        self._calls = [(other, line) for other, line in self._calls if other is not call]
         self._calls.append((call, f"{text} ({format_line(frame.f_code.co_filename, frame.f_lineno)})"))
 
 
@@ -335,7 +348,7 @@ def _copy[T](value: T, context: str) -> T:
         return cast(T, unpack(pack(value, context, keeps_sharing=True)))
 
 
-class _Execution:
+class Execution:
     """A context manager around the run of a remote method. It keeps an exception that is a reply."""
 
     def __init__(self, late: LateRequest | None = None) -> None:
@@ -368,7 +381,7 @@ def perform_call(node: Node, request: Request) -> Generator[Any, Any, Any]:
         send_late(scope.node, node, request, "lose")
     elif fault != LOST_REQUEST:
         result = None
-        with _Execution() as execution:  # the method is called here, where the audit of sets finds it
+        with Execution() as execution:  # the method is called here, where the audit of sets finds it
             result = getattr(node, request.method)(*request.arguments, **dict(request.keywords))
         reply = _copy(Reply(result, execution.error), f"the result of {node}.{request.method}(...)")
     if (records := recorded_calls.get()) is not None:
@@ -403,14 +416,16 @@ def _choose_fault(node: Node) -> Fault:
 
 
 def send_late(client: Node | None, node: Node, request: Request, fault: str, earlier: int = 0) -> None:
-    """A node may have a remote method that is also named `send`."""
-    origin = Caller(client, _count_crashes(client))
     remaining = 0 if fault == CANCELLATION else require_run(node).read(node.layout.budgets[fault])
-    serial = fault, remaining, earlier
-    if client is None:
+    send_request(Caller(client, _count_crashes(client)), node, request, (fault, remaining, earlier))
+
+
+def send_request(origin: Caller, node: Node, request: Request, serial: tuple[str, int, int]) -> None:
+    """Put a request into the network. A node may have a remote method that is also named `send`."""
+    if origin.node is None:
         Node.send(node, node, AnonymousLateRequest(request=request, origin=origin, serial=serial))
     else:
-        Node.send(client, node, LateRequest(request=request, origin=origin, serial=serial))
+        Node.send(origin.node, node, LateRequest(request=request, origin=origin, serial=serial))
 
 
 def abandon_requests(client: Node) -> None:
@@ -420,26 +435,3 @@ def abandon_requests(client: Node) -> None:
         if node is not client and choose((LOST_REQUEST, DELAY)) == DELAY:
             send_late(client, node, request, "crash", delayed[f"{node}.{request}"])
             delayed[f"{node}.{request}"] += 1
-
-
-def _execute_late(message: LateRequest) -> _Execution:
-    """Of equal cancelled requests, the one with the highest number runs first, which saves states."""
-    if message.is_cancelled:
-        fault, remaining, number = message.serial
-        require(replace(message, serial=(fault, remaining, number + 1)) not in InFlight(type(message), {}))
-    return _Execution(message)
-
-
-_LATE_HANDLER: Final = """
-def late_request(model, node, message):
-    request = message.request
-    with EXECUTION(message):
-        getattr(node, request.method)(*request.arguments, **dict(request.keywords))
-"""
-
-
-def declare_late_handler(layout: Layout) -> Declared:
-    """Return the handler of late requests. The analyses of the model's code take it for the user's."""
-    cls = type(layout.remote_nodes[0])
-    function = generate_function(_LATE_HANDLER, list_remote_methods(cls)[0], EXECUTION=_execute_late)
-    return Declared("receive", function.__name__, function, {"fair": True, "is_late_request": True}, cls)

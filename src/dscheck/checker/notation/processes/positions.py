@@ -34,6 +34,7 @@ from dscheck.checker.notation.processes.generators import (
     find_translation,
     identify_site,
 )
+from dscheck.checker.notation.processes.one_way import perform_one_way
 from dscheck.checker.notation.processes.references import VariableReference
 from dscheck.checker.notation.processes.translation import Saved, Site
 from dscheck.checker.notation.source import format_line
@@ -155,7 +156,7 @@ class Stack(NamedTuple):
 
     @property
     def is_in_remote_call(self) -> bool:
-        return self.calls[-1].function is perform_call
+        return self.calls[-1].function in (perform_call, perform_one_way)
 
     @property
     def pending_request(self) -> tuple[Node, Request] | None:
