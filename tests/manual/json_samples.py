@@ -103,13 +103,13 @@ class Pair(Model):
 """
 _RETRY = """\
 from dscheck import *
-from dscheck.services import Etcd
+from dscheck.services import Store
 
 class Retry(Model):
     losses: int = budget("lose", 1)
 
     def setup(self):
-        [self.store] = self.make(Etcd, 1, "store")
+        [self.store] = self.make(Store, 1, "store")
 
     @process
     def count(self):

@@ -217,6 +217,8 @@ class _Writer:
 
     def _write_lines(self, db):
         own = _STATEMENTS if self.is_sql else _QUEUE_CALLS if self.service else _ANYWHERE
+        if self.service == "SQS":
+            own = tuple(line.replace("reject", "nack") for line in own)
         kinds = self.random.choices((own, _ANYWHERE), (3, 2), k=self.random.randint(1, 3))
         return "\n".join(self.random.choice(kind).format(db=db) for kind in kinds)
 

@@ -374,7 +374,7 @@ def test_service_is_shown_in_a_random_run_with_faults(name):
 
         @process
         async def work(self, app: App):
-            with suppress(TimeoutError, services.SqlError, services.CommitFailed):
+            with suppress(TimeoutError, services.SqlError, services.CommitFailed, services.ReceiptExpired):
                 await use(self.service, app.name)
 
     stepper = Stepper(Faulty)
@@ -394,7 +394,7 @@ async def use(service, value):
         await consumer.poll()
         await consumer.commit()
     elif isinstance(service, Store):
-        await service.put("k", value, expires=True)
+        await service.put("k", value, expires=not isinstance(service, services.Kubernetes))
         await service.get_versioned("k")
         await service.delete("k")
     else:

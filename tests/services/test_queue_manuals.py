@@ -58,6 +58,24 @@ def test_rabbitmq_repeated_requeues(rabbit):  # noqa: F811
     compare(observed, RabbitMQ, script, is_durable=True)
 
 
+def test_rabbitmq_delivery_limit(rabbit):  # noqa: F811
+    """Quorum queues: in all versions, a basic.reject with requeue counts towards the delivery limit."""
+    with closing(RabbitQueue(rabbit, "limit", {"x-queue-type": "quorum", "x-delivery-limit": 1})) as queue:
+        queue.publish(0, "a")
+        for _ in range(2):
+            queue.settle(0, "nack", receive(queue, 0)[0])  # sends basic.reject
+        wait_for(queue.is_empty)
+
+    async def script(queue):
+        await queue.publish("a")
+        for _ in range(2):
+            await queue.reject(await queue.receive(), requeue=True)
+        return tuple(queue.dead_letters)
+
+    settings = {"max_deliveries": 2, "has_dead_letter_exchange": True, "timeouts": 0}
+    compare(queue.list_dead_letters(), RabbitMQ, script, **settings)
+
+
 def set_rabbit_option(system, name, value):
     assert system._eval_erlang(f"Result = rpc:call(Node, application, set_env, [rabbit, {name}, {value}])")
 

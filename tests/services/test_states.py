@@ -16,6 +16,7 @@ from dscheck.services import (
     Log,
     Queue,
     RabbitMQ,
+    ReceiptExpired,
     Redis,
     SQSFifo,
     Store,
@@ -51,7 +52,7 @@ class Jobs(Design):
 
     @process
     async def work(self, w: Worker):
-        with suppress(TimeoutError):
+        with suppress(TimeoutError, ReceiptExpired):
             message = await self.queue.receive()
             if message.redelivered:
                 self.is_done = True
@@ -116,10 +117,10 @@ def count(model, **options):
 
 RELEASED_COUNTS = [
     (Jobs, Queue, {"losses": 1}, (598, 1385)),
-    (Jobs, RabbitMQ, {"crashes": 1}, (2585, 5684)),
+    (Jobs, RabbitMQ, {"crashes": 1}, (4397, 11848)),
     (Jobs, Beanstalkd, {"crashes": 1}, (2530, 6099)),
     (Jobs, SQS, {"size": 3}, (6455, 19640)),
-    (Jobs, SQSFifo, {"losses": 1}, (1987, 4692)),
+    (Jobs, SQSFifo, {"losses": 1}, (1856, 4065)),
     (Stream, Log, {"losses": 1}, (704, 1778)),
     (Stream, Log, {"size": 3, "partitions": 2}, (4264, 24438)),
     (Stream, Kafka, {"crashes": 1}, (612, 1972)),

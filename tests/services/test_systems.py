@@ -13,9 +13,11 @@ from dscheck import (
     budget,
     eventually,
     explore,
+    leads_to,
     param,
     process,
     remote,
+    require,
     var,
 )
 from dscheck.services import (
@@ -30,6 +32,7 @@ from dscheck.services import (
     Log,
     Queue,
     RabbitMQ,
+    ReceiptExpired,
     Redis,
     SQSFifo,
     Store,
@@ -91,13 +94,70 @@ async def create(store):
 
 @pytest.mark.parametrize("service", [Redis, S3, DynamoDB])
 def test_a_client_may_repeat_a_request_or_give_up(service):
-    assert list_results(service, increment, losses=1) == {1, 2, "timeout"}
     assert list_results(service, create, losses=1) == {True, False, "timeout"}
 
 
+@pytest.mark.parametrize(("service", "attempts"), [(S3, 3), (SQS, 3), (SQSFifo, 3), (DynamoDB, 4)])
+def test_the_clients_of_aws_have_the_attempts_of_botocore(service, attempts):
+    assert service.max_attempts == attempts
+
+
+@pytest.mark.parametrize("service", [Redis, DynamoDB])
+def test_a_repeated_increment_counts_twice(service):
+    assert list_results(service, increment, losses=1) == {1, 2, "timeout"}
+
+
+@pytest.mark.parametrize("service", [S3, Etcd, Kubernetes])
+def test_a_store_without_an_increment_refuses_it(service):
+    with pytest.raises(ModelError, match="no request that adds to a number; call get_versioned"):
+        list_results(service, increment)
+
+
+async def put_with_ttl(store):
+    await store.put("k", 1, expires=True)
+
+
+async def put_and_renew(store):
+    await store.put("k", 1)
+    await store.renew("k")
+
+
+@pytest.mark.parametrize("script", [put_with_ttl, put_and_renew])
+@pytest.mark.parametrize("service", [S3, Kubernetes])
+def test_a_store_without_a_ttl_refuses_it(service, script):
+    with pytest.raises(ModelError, match=f"'k' cannot expire, since {service.__name__} "):
+        list_results(service, script)
+
+
+@pytest.mark.parametrize("consistent", [False, True])
+@pytest.mark.parametrize("skip_expired", [False, True])
+def test_dynamodb_returns_an_expired_item_unless_the_client_skips_it(consistent, skip_expired):
+    async def script(table):
+        await table.put("k", "token", expires=True)
+        await table.put("other", 1)
+        require("k" in table.expired)
+        return await table.get("k", consistent=consistent, skip_expired=skip_expired)
+
+    assert list_results(DynamoDB, script) == ({None} if skip_expired else {None, "token"})
+
+
+@pytest.mark.parametrize(
+    ("condition", "results"), [("if_absent", {True, False}), ("if_absent_or_expired", {True})]
+)
+def test_an_expired_item_of_dynamodb_blocks_a_put_unless_the_condition_allows_it(condition, results):
+    async def script(table):
+        await table.put("lock", "old", expires=True)
+        require("lock" in table.expired)
+        is_taken = await table.put("lock", "new", **{condition: True})
+        assert not await table.put("lock", "third", **{condition: True}) or not is_taken
+        return is_taken
+
+    assert list_results(DynamoDB, script) == results
+
+
 def test_retries_end_and_apply_to_own_methods_unless_they_are_idempotent():
-    assert list_results(S3, increment, losses=2, max_attempts=2) == {1, 2, "timeout"}
-    assert list_results(Etcd, increment, losses=1) == {1, "timeout"}
+    assert list_results(DynamoDB, increment, losses=2, max_attempts=2) == {1, 2, "timeout"}
+    assert list_results(Etcd, create, losses=1) == {True, "timeout"}
     assert (-2, 2) in list_results(Bank, transfer, losses=1)
     assert list_results(Bank, transfer, losses=1, idempotent_methods=("transfer",)) == {(-1, 1), "timeout"}
 
@@ -357,13 +417,194 @@ def test_rabbitmq_may_lose_a_dead_letter(settings, counts):
     async def script(queue):
         await queue.publish("a")
         await queue.reject(await queue.receive())
-        assert not queue.messages
+        require(not queue.messages)
         return len(queue.dead_letters)
 
     assert list_results(RabbitMQ, script, timeouts=0, **settings) == counts
 
 
+@pytest.mark.parametrize("service", [SQS, SQSFifo])
+def test_sqs_has_no_request_that_makes_a_dead_letter(service):
+    with pytest.raises(ModelError, match="set max_deliveries and call nack"):
+        list_results(service, reject)
+
+
+@pytest.mark.parametrize("method", ["ack", "nack"])
+def test_a_fifo_queue_refuses_a_stale_request(method):
+    async def script(queue):
+        await queue.publish("a")
+        message = await queue.receive()
+        try:
+            await (queue.ack(message) if method == "ack" else queue.nack(message))
+        except ReceiptExpired:
+            return "expired", tuple(queue.ready), len(queue._receipts)
+        return "done"
+
+    assert list_results(SQSFifo, script) == {"done", ("expired", ("a",), 0)}
+    assert list_results(SQSFifo, script, timeouts=0) == {"done"}
+
+
+class AckThenMail(Model):
+    service = RabbitMQ
+    crashes: int = budget("crash", 0)
+    losses: int = budget("lose", 0)
+    mails: int = var(0)
+
+    def setup(self):
+        [self.queue] = self.make(self.service, 1, "queue")
+        self.queue.timeouts = 0
+        self.queue.publish("welcome")
+        self.make(Worker, 1, "w")
+
+    @process
+    async def consume(self, w: Worker):
+        while True:
+            with suppress(TimeoutError):
+                await self.queue.ack(await self.queue.receive())
+                self.mails += 1
+
+    @always
+    def mails_once(self):
+        return self.mails <= 1
+
+
+@pytest.mark.parametrize("fault", ["crashes", "losses"])
+def test_an_ack_that_has_returned_may_be_lost_in_rabbitmq_but_not_in_beanstalkd(fault):
+    class OnBeanstalkd(AckThenMail):
+        service = Beanstalkd
+
+    assert explore(AckThenMail(**{fault: 1})).finding.name == "mails_once"
+    assert explore(OnBeanstalkd(**{fault: 1})).verdict is Verdict.HOLDS
+
+
+def test_without_a_fault_an_ack_reaches_rabbitmq():
+    assert explore(AckThenMail(), strict=True).verdict is Verdict.HOLDS
+
+
+def test_a_second_ack_to_rabbitmq_is_refused_while_the_first_is_on_its_way():
+    async def script(queue):
+        await queue.publish("a")
+        message = await queue.receive()
+        await queue.ack(message)
+        require(queue.messages)
+        await queue.ack(message)
+
+    with pytest.raises(ModelError, match="already settled"):
+        list_results(RabbitMQ, script, timeouts=0)
+
+
+def test_endless_nacks_to_rabbitmq_have_finitely_many_states():
+    async def script(queue):
+        for body in "ab":
+            await queue.publish(body)
+        while True:
+            await queue.nack(await queue.receive())
+
+    assert list_results(RabbitMQ, script, timeouts=0, count_limit=1) == set()
+
+
+@pytest.mark.parametrize(
+    ("ending", "settings", "deliveries"),
+    [
+        ("nack", {"timeouts": 0}, 3),
+        ("timeout", {"timeouts": 2}, 3),
+        ("reject", {"timeouts": 0}, 2),
+        ("nack", {"timeouts": 0, "counts_all_deliveries": True}, 2),
+        ("timeout", {"timeouts": 2, "counts_all_deliveries": True}, 2),
+    ],
+)
+def test_which_deliveries_count_towards_the_limit_of_rabbitmq(ending, settings, deliveries):
+    async def script(queue):
+        await queue.publish("poison")
+        count = 0
+        while count < 3:
+            message = await queue.receive(wait=False)
+            if message is None and not queue.messages:
+                break
+            if message is not None:
+                count = message.deliveries
+                if ending != "timeout":
+                    await (queue.nack(message) if ending == "nack" else queue.reject(message, requeue=True))
+        return count
+
+    assert list_results(RabbitMQ, script, max_deliveries=2, **settings) == {deliveries}
+
+
 # -- logs
+
+
+class Forwarding(Model):
+    """A worker copies a record to another topic, and commits."""
+
+    flushes: bool = param(False)
+    crashes: int = budget("crash", 1)
+
+    def setup(self):
+        self.source, self.target = self.make(Kafka, 2, "topic")
+        self.source.timeouts = 0
+        self.source.send("order")
+        self.make(Worker, 1, "w")
+
+    @process
+    async def forward(self, w: Worker):
+        consumer = self.source.subscribe("g", auto_commit=False, auto_offset_reset="earliest")
+        while True:
+            for record in await consumer.poll():
+                await self.target.send(record.value)
+            if self.flushes:
+                await self.target.flush()
+            await consumer.commit()
+
+    @leads_to
+    def loses_nothing(self):
+        return self.source.lag("g") == 0, bool(self.target.records())
+
+
+def test_a_commit_after_a_send_loses_a_record_in_a_crash_unless_it_follows_a_flush():
+    assert explore(Forwarding()).finding.name == "loses_nothing"
+    assert explore(Forwarding(crashes=0), strict=True).verdict is Verdict.HOLDS
+    assert explore(Forwarding(flushes=True), strict=True).verdict is Verdict.HOLDS
+
+
+def list_values(log):
+    return tuple("".join(one.value for one in log.records(number)) for number in range(log.partitions))
+
+
+def test_a_producer_keeps_the_order_and_the_partition_of_a_key():
+    async def script(log):
+        await log.send("a", key="k")
+        await log.send("b", key="k")
+        await log.append("c", key="k")
+        return list_values(log)
+
+    assert list_results(Kafka, script, partitions=2) == {("abc", ""), ("", "abc")}
+
+
+def test_a_record_may_overtake_one_of_another_partition():
+    async def script(log):
+        await log.send("a", partition=0)
+        await log.send("b", partition=1)
+        return list_values(log)
+
+    assert list_results(Kafka, script, partitions=2) == {("", ""), ("a", ""), ("", "b"), ("a", "b")}
+
+
+def test_a_flush_does_not_report_a_lost_record():
+    async def script(log):
+        await log.send("a")
+        await log.flush()
+        return list_values(log)
+
+    assert list_results(Kafka, script) == {("a",)}
+    assert list_results(Kafka, script, losses=1) == {("a",), ("",), "timeout"}
+
+
+def test_a_send_without_await_is_refused_at_its_line():
+    async def script(log):
+        log.send("a")
+
+    with pytest.raises(ModelError, match=r"send\(...\) \(test_systems.py, line \d+\) never runs"):
+        list_results(Kafka, script)
 
 
 async def poll_and_close(log):
@@ -402,9 +643,9 @@ async def reject(queue):
         (Store, read_and_delete, {"versions": "s3"}, "whether the key existed", S3),
         (Store, read_and_delete, {"versions": "kubernetes"}, "finalizer", Kubernetes),
         (Store, read_and_delete, {"stale_reads": True}, "get_versioned reads no replica", DynamoDB),
-        (Queue, reject, {"timeouts": 0}, "after a timely ack", SQS),
-        (Queue, reject, {"order": "strict"}, "no batch", SQSFifo),
-        (Queue, reject, {"losses": 1}, "repeats a request", SQS),
+        (Queue, ack_and_receive, {"timeouts": 0}, "after a timely ack", SQS),
+        (Queue, ack_and_receive, {"order": "strict", "timeouts": 0}, "no batch", SQSFifo),
+        (Queue, ack_and_receive, {"losses": 1}, "repeats a request", SQS),
         (Queue, reject, {"crashes": 1}, "survive a crash", Beanstalkd),
         (Queue, reject, {}, "no dead letter", RabbitMQ),
         (Log, poll_and_close, {}, "never commit by themselves", Kafka),
@@ -420,6 +661,21 @@ def test_a_general_class_states_where_it_is_kinder(service, script, options, tex
 def list_assumptions(service, script, **options):
     result = explore(build_model(service, script, **options), audit="none")
     return [one for one in result.account.assumptions if "s1" in one]
+
+
+@pytest.mark.parametrize(
+    ("service", "script", "options", "text"),
+    [
+        (RabbitMQ, ack_and_receive, {}, "uses the channel of its delivery"),
+        (SQS, ack_and_receive, {}, "no stale ack or nack"),
+        (Beanstalkd, ack_and_receive, {}, "no stale ack or nack"),
+        (Kafka, poll_and_close, {}, "keeps its offsets"),
+        (Kafka, poll_and_close, {"losses": 1}, "waits for the broker"),
+        (DynamoDB, put_with_ttl, {}, "can wait for days"),
+    ],
+)
+def test_a_class_states_what_it_leaves_out_of_its_system(service, script, options, text):
+    assert any(text in one for one in list_assumptions(service, script, **options))
 
 
 def test_a_difference_that_cannot_matter_is_not_listed():
@@ -490,7 +746,8 @@ def test_a_job_from_setup_is_done_unless_a_crash_loses_it(service, settings, is_
             while True:
                 message = await self.queue.receive()
                 self.is_done = True
-                await self.queue.ack(message)
+                with suppress(ReceiptExpired):
+                    await self.queue.ack(message)
 
         @eventually
         def finishes(self):

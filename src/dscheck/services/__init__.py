@@ -15,7 +15,7 @@ Each is a node, which you can subclass. Its methods marked @simplification say w
     queue.py          a work queue
     rabbitmq.py, sqs.py, beanstalkd.py                      the queues of these systems
     log.py            a partitioned log with consumer groups
-    kafka.py          the defaults of Kafka
+    kafka.py          the defaults and the producer of Kafka
     display/          how traces show them
 """
 
@@ -25,7 +25,7 @@ from dscheck.services.etcd import Etcd
 from dscheck.services.kafka import Kafka
 from dscheck.services.kubernetes import Kubernetes
 from dscheck.services.log import CommitFailed, Consumer, Log, Record
-from dscheck.services.queue import Delivery, Queue
+from dscheck.services.queue import Delivery, Queue, ReceiptExpired
 from dscheck.services.rabbitmq import RabbitMQ
 from dscheck.services.redis import Redis
 from dscheck.services.redis_lists import WrongType
@@ -67,6 +67,7 @@ __all__ = [
     "Postgres",
     "Queue",
     "RabbitMQ",
+    "ReceiptExpired",
     "Record",
     "Redis",
     "Row",

@@ -16,6 +16,8 @@ from dscheck.services.store import SpecificStore, Store
 class Etcd(SpecificStore):
     """etcd. Its reads are current, and its data survives a crash. A TTL stands for a lease.
 
+    There is no `increment`.
+
     Attributes:
         compares: The field that a version stands for. The default, "mod_revision", never repeats, and orders
             the writes of all keys. "version" counts the writes of a key, and starts again after a delete.
@@ -30,6 +32,7 @@ class Etcd(SpecificStore):
     _unnumbered: tuple[str, ...] = var(())
     """The other keys that were written, in the order of their latest writes."""
 
+    _lacks_increment = "etcd"
     _lists_atomically = None  # type: ignore[assignment]
     _shares_no_leases = Store._shares_no_leases  # type: ignore[assignment]
 

@@ -15,6 +15,8 @@ class Kubernetes(SpecificStore):
     until the fair step `finish_deletion`. That step stands for the grace period of a pod, and for the
     finalizers of other controllers. For objects that have neither, override `is_graceful`.
 
+    There is no `increment`, and no TTL. A Lease stays until a client that finds it too old replaces it.
+
     Attributes:
         terminating: The keys that have a `deletionTimestamp`.
         finalizers: The pairs of a key and the name of one of its finalizers.
@@ -24,7 +26,9 @@ class Kubernetes(SpecificStore):
     terminating: set[str] = var(set())
     finalizers: set[tuple[str, str]] = var(set())
 
-    _lists_atomically = None  # type: ignore[assignment]
+    _lacks_increment = "Kubernetes"
+    _lacks_ttl = "Kubernetes deletes no Lease that has run out; let another client replace it with if_version"
+    _lists_atomically = _has_no_clock = None  # type: ignore[assignment]
 
     def delete(self, key: str, *, if_value: Any = Condition.ANY, if_version: Any = Condition.ANY) -> bool:  # type: ignore[override]
         """Start the deletion if the key exists and all conditions hold, and return whether that was so."""

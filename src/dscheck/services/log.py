@@ -313,14 +313,22 @@ class Log(Node):
     @remote
     def append(self, value: Any, key: Any = None, partition: int | None = None) -> Record:
         """Add a record to the given partition, or that of its key, or any. In `setup`, omit the `await`."""
+        return self._store(value, key, self._choose_partition(f"append({value!r})", key, partition))
+
+    def _choose_partition(self, call: str, key: Any, partition: int | None) -> int:
         if key is not None and partition is not None:
-            raise ModelError(f"{self}.append({value!r}): pass a key or a partition, but not both")
-        if partition is None:
-            partitions = list(range(self.partitions))
-            same_key = [
-                p for p in partitions if key is not None and any(one.key == key for one in self.records(p))
-            ]
-            partition = _pick(same_key or partitions)
+            raise ModelError(f"{self}.{call}: pass a key or a partition, but not both")
+        if partition is not None:
+            self._check_partition(partition)
+            return partition
+        partitions = list(range(self.partitions))
+        same_key = [p for p in partitions if key is not None and key in self._list_keys(p)]
+        return _pick(same_key or partitions)
+
+    def _list_keys(self, partition: int) -> list[Any]:
+        return [record.key for record in self.records(partition)]
+
+    def _store(self, value: Any, key: Any, partition: int) -> Record:
         records = self.records(partition)
         record = Record(value, key, partition, len(records))
         self._records[partition] = (*records, record)
@@ -690,6 +698,16 @@ class Log(Node):
     def _limits_timeouts(self, usage: Usage) -> bool:
         """A group may expel any number of consumers."""
         return self.timeouts == 1  # another number is the user's own choice
+
+    @simplification("each append to {self} waits for the broker", remedy="otherwise use Kafka.send")
+    def _waits_for_appends(self, usage: Usage) -> bool:
+        """A producer's `send` only fills a buffer, unless the code waits for its result, as `append` does."""
+        return usage.mentions("append") and (usage.can_happen("lose") or usage.can_happen("crash"))
+
+    @simplification("a group of {self} keeps its offsets while it has no consumer")
+    def _keeps_offsets(self, usage: Usage) -> bool:
+        """An empty group loses its offsets after `offsets.retention.minutes`."""
+        return usage.mentions("subscribe") and (usage.mentions("close") or usage.can_happen("crash"))
 
     @simplification()
     def _assigns_all_partitions(self) -> None:

@@ -39,6 +39,10 @@ _NEVER_OPEN: Final = -1
 """The number of the receipt of a request whose reply no consumer gets."""
 
 
+class ReceiptExpired(Exception):  # noqa: N818 - SQS says that the receipt handle has expired
+    """A FIFO queue of SQS has refused an `ack` or `nack`, because the visibility timeout has expired."""
+
+
 @dataclass(frozen=True)
 class Receipt:
     consumer: Caller
@@ -68,7 +72,7 @@ class Delivery:
         if self._count is None:
             raise ModelError(
                 f"deliveries: the message {self.body!r} was delivered more often than the queue counts; "
-                "raise the queue's count_limit, or set its max_deliveries"
+                "raise the queue's count_limit"
             )
         return self._count
 
@@ -112,8 +116,8 @@ class Queue(Node):
     * Its visibility timeout expires while the consumer still works.
 
     After a visibility timeout or a crash of the queue, the delivery is *stale*. Its `ack`, `nack` or `reject`
-    may or may not take effect, and reports neither. As in beanstalkd, a stale `ack` may also delete the
-    message from the dead letters. A repeated `publish` may add the message twice.
+    may or may not take effect. Only `SQSFifo` reports that. As in beanstalkd, a stale `ack` may also delete
+    the message from the dead letters. A repeated `publish` may add the message twice.
 
     The queue has no clock, so for a consumer that extends its timeout in time, set `timeouts = 0`. The
     timeout never has to expire, so a consumer that gives up on a message must call `nack`, even if the real
@@ -126,7 +130,7 @@ class Queue(Node):
             queue, as in one message group of an SQS FIFO queue.
         timeouts: How many visibility timeouts may expire in one run; by default 1.
         max_deliveries: After so many deliveries, a message becomes a dead letter instead of ready. This is
-            `maxReceiveCount` in SQS, and `x-delivery-limit` plus one in RabbitMQ.
+            `maxReceiveCount` in SQS. `RabbitMQ` counts only some deliveries.
         ignores_stale_acks: Whether a stale `ack`, `nack` or `reject` never takes effect, as in RabbitMQ.
             By default it may.
         count_limit: Without `max_deliveries`, the count stops here, by default at 4, so that endless retries
@@ -148,9 +152,10 @@ class Queue(Node):
 
     _entries: tuple[Entry, ...] = var(())
     _timeouts_so_far: int = var(0)
-    _receipts: dict[Receipt, Literal["open", "retired"]] = unordered(var({}), counts_order=True)
+    _receipts: dict[Receipt, Literal["open", "sent", "retired"]] = unordered(var({}), counts_order=True)
     """The receipts in use. The consumer of an open one waits for a message, or works on it. A retired one is
-    that of a failed call, and stays in use for a retry or a late request."""
+    that of a failed call, and stays in use for a retry or a late request. A sent one is in a one-way
+    request that is on its way."""
     _current: dict[Receipt, None] = unordered(volatile({}), counts_order=True)
     """The receipts of the deliveries that are not stale. A set would need an audit of its order."""
     _attached: dict[Receipt, None] = unordered(var({}))
@@ -208,7 +213,7 @@ class Queue(Node):
 
     @must_await
     def reject(self, message: Delivery) -> Steps[None]:
-        """Move a received message to the dead letters."""
+        """Move a received message to the dead letters. SQS has no such request, and refuses it."""
         yield from self._settle(self._reject, message)
 
     # -- the client's side
@@ -219,7 +224,7 @@ class Queue(Node):
                 f"{self}: {message!r} is no Delivery; pass what `await {self}.receive()` returns"
             )
         receipt = message._receipt
-        if receipt not in self._receipts:
+        if self._is_settled(receipt):
             raise ModelError(
                 f"{self}: {message!r} is already settled; "
                 "call only one of ack, nack and reject, and again only after a timeout"
@@ -238,12 +243,17 @@ class Queue(Node):
         self._receipts[receipt] = "open"
         return receipt
 
+    def _is_settled(self, receipt: Receipt) -> bool:
+        return receipt not in self._receipts
+
     def _is_open(self, receipt: Receipt) -> bool:
         return self._receipts.get(receipt) == "open"
 
     def _close(self, receipt: Receipt) -> None:
-        if not self._is_open(receipt):
-            return
+        if self._is_open(receipt):
+            self._free(receipt)
+
+    def _free(self, receipt: Receipt) -> None:
         del self._receipts[receipt]
         self._current.pop(receipt, None)
         if (index := self._find(receipt)) is not None:
@@ -307,12 +317,18 @@ class Queue(Node):
     def _put_back(self, index: int) -> None:
         entry = self._entries[index]
         self._make_stale(entry)
-        if self.max_deliveries is not None and entry.deliveries == self.max_deliveries:
+        if self.max_deliveries is not None and self._count_against_limit(index) == self.max_deliveries:
             print(f"{entry.body!r} has reached max_deliveries, and is a dead letter")
             self._move_to_dead_letters(index)
         else:
             self._replace(index, entry._replace(state="ready"))
             print(f"{entry.body!r} is ready for delivery")
+
+    def _count_against_limit(self, index: int) -> int | None:
+        return self._entries[index].deliveries
+
+    def _get_count_limit(self) -> int:
+        return self.max_deliveries or self.count_limit
 
     def _list_candidates(self) -> list[int]:
         """Return the indices of the messages that may be delivered next."""
@@ -334,7 +350,7 @@ class Queue(Node):
                 f"{self}.max_deliveries: {self.max_deliveries} is below 1; for no limit, write None"
             )
         body, deliveries, _, receipts = self._entries[index]
-        limit = self.max_deliveries or self.count_limit
+        limit = self._get_count_limit()
         deliveries = None if deliveries is None or deliveries >= limit else deliveries + 1
         if self._is_open(receipt):  # otherwise the request is late, and no consumer gets the message
             receipts += (receipt,)
@@ -348,7 +364,9 @@ class Queue(Node):
 
     def _is_held(self, entry: Entry) -> bool:
         return any(
-            receipt in self._current and self._is_open(receipt) and not receipt.consumer.has_crashed
+            receipt in self._current
+            and self._receipts.get(receipt) in ("open", "sent")
+            and not receipt.consumer.has_crashed
             for receipt in entry.receipts
         )
 
@@ -431,6 +449,15 @@ class Queue(Node):
     def _limits_timeouts(self, usage: Usage) -> bool:
         """Any number of visibility timeouts may expire."""
         return self.timeouts == 1  # another number is the user's own choice
+
+    @simplification("no stale ack or nack to {self} raises an error")
+    def _accepts_stale_requests(self, usage: Usage) -> bool:
+        """beanstalkd and a standard queue of SQS may answer a stale `ack` or `nack` with an error."""
+        return self._may_settle_stale(usage)
+
+    def _may_settle_stale(self, usage: Usage) -> bool:
+        may_be_stale = self.timeouts > 0 or usage.can_happen("lose") or usage.can_happen("crash")
+        return may_be_stale and usage.mentions("ack", "nack", "reject")
 
     @simplification()
     def _has_plain_messages(self) -> None:

@@ -13,14 +13,18 @@ class S3(SpecificStore, Retrying):
     """A bucket of Amazon S3, and a client such as boto3. Its reads are current.
 
     A version is an `ETag`, which comes back if the old content does. A `delete` without a condition returns
-    True even if the key is absent.
+    True even if the key is absent. There is no `increment`, and no TTL.
 
     Attributes:
-        max_attempts: How often the client may send a request, by default 5.
+        max_attempts: How often the client may send a request, by default 3.
     """
 
     versions = "s3"
-    max_attempts: int = 5
+    max_attempts: int = 3
+
+    _lacks_increment = "S3"
+    _lacks_ttl = "S3 has only lifecycle rules, which count days; write one as an @action that deletes keys"
+    _has_no_clock = None  # type: ignore[assignment]
 
     def delete(self, key: str, *, if_value: Any = Condition.ANY, if_version: Any = Condition.ANY) -> bool:  # type: ignore[override]
         """Delete the key, and return False only if a condition fails."""

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from dscheck import ModelError, Steps, action, choose, must_await, require, simplification, var
-from dscheck.services.queue import Delivery, Entry, SpecificQueue
+from dscheck.services.queue import Delivery, Entry, ReceiptExpired, SpecificQueue
 from dscheck.services.retries import Retrying
 
 _MAX_BATCH = 10
 
 
 class _BaseSQS(SpecificQueue, Retrying):
-    max_attempts: int = 5
+    max_attempts: int = 3
 
     @must_await
     def receive(self, *, wait: bool = True) -> Steps[Any]:
@@ -46,6 +47,13 @@ class _BaseSQS(SpecificQueue, Retrying):
         print(f"the batch is {batch}")
         return batch
 
+    def reject(self, message: Delivery) -> Steps[None]:
+        """SQS has no such request."""
+        raise ModelError(
+            f"{self}.reject: SQS has no request that moves a message to the dead letters; "
+            "set max_deliveries and call nack, or publish it to another queue and call ack"
+        )
+
     def _list_candidates_for(self, batch: list[Delivery]) -> list[int]:
         """Return the indices of the messages that may join a batch."""
         return self._list_candidates()
@@ -62,7 +70,7 @@ class SQS(_BaseSQS):
 
     Attributes:
         duplicates: How many such copies a run may have; by default 1.
-        max_attempts: How often the client may send a request, by default 5.
+        max_attempts: How often the client may send a request, by default 3.
     """
 
     duplicates: int = 1
@@ -86,11 +94,15 @@ class SQSFifo(_BaseSQS):
     It delivers the messages of a group in order, and none while another is hidden. But one batch may have
     several, which then time out together. `publish` drops a message whose deduplication id it has seen. The
     end of that id's five minutes counts as one of the `timeouts`.
+
+    A stale `ack` or `nack` has no effect, and raises `ReceiptExpired`.
     """
 
     order = "strict"
 
     _seen_ids: tuple[Any, ...] = var(())
+
+    _accepts_stale_requests = None  # type: ignore[assignment]
 
     def publish(self, body: Any, *, deduplication_id: Any = None) -> None:  # type: ignore[override]
         """Add a message, unless its id is known. By default, the id is the body."""
@@ -113,6 +125,23 @@ class SQSFifo(_BaseSQS):
         print(f"the deduplication interval of {list(self._seen_ids[:count])} ends")
         self._timeouts_so_far += 1
         self._seen_ids = self._seen_ids[count:]
+
+    def _settle(self, method: Callable[[Delivery], Iterable[Any]], message: Delivery) -> Steps[None]:
+        try:
+            yield from _BaseSQS._settle(self, method, message)
+        except ReceiptExpired:
+            self._close(message._receipt)
+            raise
+
+    def _revoke(self, message: Delivery) -> int | None:
+        receipt = message._receipt
+        if receipt in self._current:
+            return super()._revoke(message)
+        # A repeated request succeeds if the first one has deleted the message, and the timeout still runs.
+        may_be_repeated = not self._is_open(receipt) and self._find(receipt) is None
+        if may_be_repeated and choose((False, True)):
+            return None
+        raise ReceiptExpired("the receipt handle has expired")
 
     def _list_candidates(self) -> list[int]:
         return self._list_candidates_for([])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from copy import deepcopy
 from enum import Enum
-from typing import Any, ClassVar, Concatenate, Final, Literal, NamedTuple
+from typing import Any, ClassVar, Concatenate, Final, Literal, NamedTuple, cast
 
 from dscheck import (
     ModelError,
@@ -86,7 +86,7 @@ class Store(Node):
 
     **Expiry.** A key with a TTL may expire at any step, even right after a renewal, since a client may pause
     for any time. It does expire in the end, by the fair step `pass_time`, unless it is renewed again and
-    again. To assume that a TTL is long enough, override `may_expire`.
+    again. To assume that a TTL is long enough, override `may_expire`. `S3` and `Kubernetes` have no TTL.
 
     **Replicas.** With `stale_reads = True`, `get` and `list` may read any earlier state until the replicas
     catch up, so a later read may be older. With `failovers = 1`, the store may once go back to an earlier
@@ -187,7 +187,10 @@ class Store(Node):
 
     @remote
     def increment(self, key: str, amount: int = 1) -> int:
-        """Add to a number, which is 0 if absent, and return the sum. The key keeps its TTL."""
+        """Add to a number, which is 0 if absent, and return the sum. The key keeps its TTL.
+
+        `S3`, `Etcd` and `Kubernetes` have no such request, and refuse it.
+        """
         self._check_key(key)
         total: int = self._check_plain(key, self.data.get(key, 0)) + amount
         self._write(key, total)
@@ -454,6 +457,25 @@ class SpecificStore(Store):
     _survives_crashes = _reads_current_data = _reports_deletes = _deletes_at_once = None  # type: ignore[assignment]
     _never_reuses_versions = _never_retries = _checks_conditions = None  # type: ignore[assignment]
     _orders_versions_by_key = _shares_no_leases = _evicts_nothing = None  # type: ignore[assignment]
+
+    _lacks_increment: ClassVar[str] = ""
+    """The name of the system, if it has no request that adds to a number."""
+    _lacks_ttl: ClassVar[str] = ""
+    """If it gives no key a TTL: a sentence on that, with what a model does instead."""
+
+    def increment(self, key: str, amount: int = 1) -> int:  # type: ignore[override]
+        """Add to a number, which is 0 if absent, and return the sum. Only Redis and DynamoDB can."""
+        if self._lacks_increment:
+            raise ModelError(
+                f"{self}.increment({key!r}): {self._lacks_increment} has no request that adds to a number; "
+                "call get_versioned, and then put with if_version"
+            )
+        return cast(int, super().increment(key, amount))
+
+    def _set_ttl(self, key: str, expires: bool) -> None:
+        if expires and self._lacks_ttl:
+            raise ModelError(f"{self}: {key!r} cannot expire, since {self._lacks_ttl}")
+        super()._set_ttl(key, expires)
 
 
 class Informer(Node):
