@@ -163,6 +163,22 @@ def test_the_engine_has_the_states_of_the_oracle_on_each_network(network):
     assert explore(model()).states == search(model()).states
 
 
+@pytest.mark.parametrize("limit", [1, 3])
+def test_an_endless_loop_waits_for_its_requests_and_says_so(limit):
+    class Heartbeats(Letters):
+        max_late_requests = limit
+
+        @process
+        async def run(self, client: Client):
+            while True:
+                await self.sink.write("")
+
+    result = explore(Heartbeats())
+    assert result.verdict is Verdict.HOLDS
+    assert any(f"at most {limit} one-way request" in text for text in result.account.assumptions)
+    assert not any("one-way" in text for text in explore(Letters()).account.assumptions)
+
+
 def test_a_call_without_await_is_refused():
     class Forgets(Letters):
         @process

@@ -47,7 +47,7 @@ def abandon_cancelled(client: Node | None, node: Node, request: Request) -> None
     layout, text = node.layout, f"{node}.{request}"
     if not layout.precision.cancels_calls:
         raise NeedsPrecision(f"a process cancels the call {text}", Precision(cancels_calls=True))
-    late, limit = _list_in_flight(), _read_limit(layout)
+    late, limit = _list_in_flight(), read_limit(layout)
     if len(late) >= limit:
         calls = plural(limit, "cancelled call")
         layout.processes.assumptions.add(
@@ -89,7 +89,7 @@ def _find_free_number(client: Node | None, node: Node, request: Request, late: l
     return next(number for number in count() if number not in used)
 
 
-def _read_limit(layout: Layout) -> int:
+def read_limit(layout: Layout) -> int:
     limit = getattr(layout.model, "max_late_requests", _DEFAULT_MAX_LATE_REQUESTS)
     if not isinstance(limit, int) or limit < 0:
         raise ModelError(

@@ -7,9 +7,11 @@ The requests of one caller to one node form a *lane*, as on a connection. A node
 
     def _find_lane(self, request: Request) -> object
 
-Each request has a number, and that of the one before it in its lane. Free numbers are reused, so that an
-endless loop has finitely many states. After a crash of the caller, a lane may lose any number of its last
-requests, which were still in the caller's buffer.
+Each request has a number, and that of the one before it in its lane. After a crash of the caller, a lane may
+lose any number of its last requests, which were still in the caller's buffer.
+
+So that an endless loop has finitely many states, free numbers are reused, and a call waits while its caller
+has `max_late_requests` on their way to the node. A search that reaches this limit lists it as an assumption.
 """
 
 from __future__ import annotations
@@ -32,7 +34,9 @@ from dscheck.checker.notation.processes.calls import (
     get_scope,
     send_request,
 )
+from dscheck.checker.notation.processes.cancellation import read_limit
 from dscheck.checker.notation.run import require_run
+from dscheck.common.formatting import plural
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.nodes import Node
@@ -101,7 +105,8 @@ def arrives(message: LateRequest) -> bool:
 
 def _transmit(node: Node, request: Request) -> str:
     """Send or lose the request, and return the message of the caller's TimeoutError, if it gets one."""
-    text = f"{node}.{request}"
+    text, origin = f"{node}.{request}", caller()
+    _wait_for_room(node, origin)
     intact = Fault(f"to send {text}")
     unnoticed = Fault(f"to lose {text}, without an error")
     failed = Fault(f"to lose {text}, with an error")
@@ -112,10 +117,20 @@ def _transmit(node: Node, request: Request) -> str:
         if fault != intact:
             run.write(budget, remaining - 1)
     if fault in (intact, doubtful):
-        origin = caller()
         serial = ONE_WAY, *_extend_lane(_list_lane(node, origin, request), _list_from(node, origin))
         send_request(origin, node, request, serial)
     return f"the connection for {node}.{request.method}(...) failed" if fault in (failed, doubtful) else ""
+
+
+def _wait_for_room(node: Node, origin: Caller) -> None:
+    limit = max(read_limit(node.layout), 1)
+    is_full = len(_list_from(node, origin)) >= limit
+    if is_full:
+        node.layout.processes.assumptions.add(
+            f"at most {plural(limit, 'one-way request')} of a caller in flight at once "
+            "(set max_late_requests on the model)"
+        )
+    require(not is_full)
 
 
 def _extend_lane(lane: list[LateRequest], used: list[LateRequest]) -> tuple[int, int]:
