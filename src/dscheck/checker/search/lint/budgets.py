@@ -12,6 +12,7 @@ from dscheck.checker.notation.presentation import is_service
 from dscheck.common.account import Doubt, name_doubt
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.rules.system import System
     from dscheck.checker.search.diagnostics.coverage import StateStore
 
@@ -34,9 +35,14 @@ def find_unused_budgets(system: System, store: StateStore, scope: str) -> Iterat
         if len(codes[system.encoding.slots[budget].number]) == 1:
             reason = f"no step uses the budget `{budget}`{scope or f': {_REASONS[fault]}'}"
             yield Doubt(reason, name=name_doubt("unused-budget", budget))
-        elif fault == "crash" and layout.processes and all(map(is_service, layout.nodes)):
+        elif fault == "crash" and layout.processes and _has_only_servers(layout):
             reason = (
                 f"the budget `{budget}` crashes only services, since a process without a node never crashes"
             )
             remedy = "give the process a node as a parameter"
             yield Doubt(reason, remedy, name=name_doubt("unused-budget", budget))
+
+
+def _has_only_servers(layout: Layout) -> bool:
+    """An `Informer` is a service too, but a client: its processes are the model's own, and crash with it."""
+    return all(is_service(node) and node in layout.remote_nodes for node in layout.nodes)
