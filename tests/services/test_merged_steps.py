@@ -91,7 +91,7 @@ def decide(model, **options):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", [0, 1, 5, 6, 9, 10, 11, 13, 14, 15, 16, 23, 24, 25])
+@pytest.mark.parametrize("seed", [1, 5, 6, 9, 10, 11, 13, 14, 15, 16, 24, 25, 74, 93])
 def test_generated_designs_keep_their_behaviour(seed, tmp_path):
     """These seeds give designs that have local steps, and at most `MAX_STATES` states."""
     counts = compare(load_design(seed, tmp_path), seed)

@@ -63,6 +63,8 @@ def run(script, losses=0, crashes=0, **settings):
     """Return the possible results of a generator function that gets a store."""
 
     class Script(Base):
+        accepted_doubts = ("unused-budget:crashes",)  # only the store crashes
+
         def setup(self):
             super().setup()
             for name, value in settings.items():
