@@ -65,7 +65,7 @@ class DynamoDB(SpecificStore, Retrying):
             value, increases = dict(replica.pairs).get(key), replica.new_versions.count(key)
         return value, 0 if value is None else 1 + increases
 
-    def put(
+    def put(  # type: ignore[override]
         self,
         key: str,
         value: Any,
@@ -73,7 +73,7 @@ class DynamoDB(SpecificStore, Retrying):
         if_version: Any = Condition.ANY,
         if_absent_or_expired: bool = False,
         **options: Any,
-    ) -> bool:  # type: ignore[override]
+    ) -> bool:
         """Write if all conditions hold, and return whether they did."""
         self._check_key(key)
         is_update = key in self.data

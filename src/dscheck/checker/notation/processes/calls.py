@@ -95,7 +95,9 @@ def remote[N: Node, **P, T](
     return declare_remote(method, remote, perform_call)
 
 
-def declare_remote(method: Callable[..., Any], decorator: Callable[..., Any], perform: _Perform) -> Any:
+def declare_remote(
+    method: Callable[..., Any], decorator: Callable[..., Any], perform: _Perform
+) -> Callable[..., Any]:
     """Wrap a method, so that a process which calls it runs the helper `perform` instead."""
     mark = f"@{decorator.__name__}"
     if not isfunction(method) or mark_of(method):
