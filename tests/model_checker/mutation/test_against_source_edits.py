@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from dscheck import Result, explore, mutate
+from dscheck import Result, Verdict, explore, mutate
 from dscheck.checker.catalogue import load_class, text_of
 from dscheck.checker.mutation.mutations import Mutations
 from dscheck.checker.mutation.operators import Edit
+from support.doubts import decide_without_coverage
 
 
 def edit_text(text: str, edit: Edit) -> str:
@@ -58,8 +59,9 @@ def test_statuses_match_edited_files(name: str, params: dict[str, int], tmp_path
         file = tmp_path / f"edited_{name}_{number}.py"
         file.write_text(edit_text(text, edit))
         result = explore(load_class(file, type(model).__name__)(**params), symmetry="off")
-        assert bool(result) == (mutant.status in ("survived", "unchanged")), mutant.mutation.key
-        if result:
+        holds = decide_without_coverage(result) is Verdict.HOLDS
+        assert holds == (mutant.status in ("survived", "unchanged")), mutant.mutation.key
+        if holds:
             found = list_transitions(result)
             assert (mutant.more, mutant.fewer) == (bool(found - expected), bool(expected - found))
         else:

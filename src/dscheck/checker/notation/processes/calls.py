@@ -30,7 +30,6 @@ from inspect import (
 )
 from types import FrameType
 from typing import (
-    TYPE_CHECKING,
     Any,
     Concatenate,
     Final,
@@ -51,10 +50,6 @@ from dscheck.checker.notation.run import current_run, require_run
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.notation.values import format_value
 from dscheck.common.errors import ModelError
-
-if TYPE_CHECKING:
-    pass
-
 
 _NO_REPLIES: Final = (
     AssertionError,
