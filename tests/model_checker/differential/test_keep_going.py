@@ -48,6 +48,8 @@ def compare(model, **options):
                 assert len(violation.trace.steps) == len(alone.trace.steps)
         elif entry.kind == "sometimes" and alone.unreached:
             assert entry.verdict is not Verdict.HOLDS
+        elif entry.kind == "sometimes":  # a doubt withholds "holds", but a limit does not
+            assert entry.verdict in (Verdict.HOLDS, alone.verdict)
         else:
             assert entry.verdict is alone.verdict
 
