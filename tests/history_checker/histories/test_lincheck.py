@@ -67,6 +67,8 @@ def table(*rows):
         (table("put(5, 2): null | remove(5): 2", "get(5): 2 [1,1] | "), Verdict.VIOLATED),
         (table("push(1): void | ", "pop(): EmptyStackException | "), Verdict.VIOLATED),
         (table("push(1): void | push(2): NullPointerException #1", "pop(): 1 | "), Verdict.UNDECIDED),
+        (table("push(1): void | pop() + cancel: CANCELLED", "pop(): 1 | "), Verdict.UNDECIDED),
+        (table("push(1): void | pop() + prompt_cancel: 1", "pop(): 1 | "), Verdict.VIOLATED),
         (table("set(1): void | get(): 0", "compareAndSet(1, 2): true | "), Verdict.HOLDS),
         (table("set(1): void | get(): 0", "get(): 0 | "), Verdict.VIOLATED),
         (table("set(1): void | get(): 0", " | get(): null"), Verdict.VIOLATED),

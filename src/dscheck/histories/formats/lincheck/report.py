@@ -24,7 +24,10 @@ from dscheck.histories.formats.detection import LINCHECK_PREFIX, LINCHECK_TITLE
 from dscheck.histories.formats.lincheck.separate_results import join_results
 
 VOID: Final = "void"
-_CALL: Final = re.compile(r"(?P<function>[\w$]+)\((?P<arguments>.*?)\)(?:\s*:\s*(?P<result>.*)|\s*)")
+_CALL: Final = re.compile(
+    r"(?P<function>[\w$]+)\((?P<arguments>.*?)\)(?: \+ (?:prompt_)?cancel)?(?:\s*:\s*(?P<result>.*)|\s*)"
+)
+"""`+ cancel` marks a call that is cancelled if it suspends. Its result says whether it was."""
 _CLOCK: Final = re.compile(r"\s\[((?:\d+|-)(?:,(?:\d+|-))+)\]$")
 _RULE: Final = re.compile(r"\|[\s|-]*-[\s|-]*\|")
 _THREADS: Final = re.compile(r"(\|\s*Thread \d+\s*)+\|")
