@@ -204,3 +204,12 @@ def test_corpus_files_round_trip_losslessly(tmp_path: Path, name: str, label: st
         history = read(CORPUS / file)
         assert history.format == name
         assert write(history, tmp_path / "again", name) == [], file
+
+
+@pytest.mark.parametrize("text", ["a\0b", "\0", "a\x1bb", "a\rb"])
+def test_a_control_character_survives_in_csv(tmp_path: Path, text: str) -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(text, "write", text, key=text))
+    builder.respond(builder.invoke(text, "read", key=text), text)
+    assert write(history := builder.build(), tmp_path / "run.csv") == []
+    assert read(tmp_path / "run.csv").operation(1) == history.operation(1)

@@ -149,9 +149,10 @@ def format_cell(value: Any) -> str:
 def _is_safe_unquoted(text: str) -> bool:
     """Return whether a string can be written without quotes, under any spelling of booleans.
 
-    Strings that a spreadsheet would execute as formulas are always quoted.
+    Strings that a spreadsheet would execute as formulas are always quoted. So are those with a control
+    character, which the quotes escape, since it would make the file look binary.
     """
-    if text.startswith(("=", "+", "-", "@")):
+    if text.startswith(("=", "+", "-", "@")) or re.search(r"[\x00-\x1f]", text):
         return False
     try:
         return bool(parse_value(text, ALL_BOOLEANS) == text)
