@@ -57,7 +57,7 @@ def write_client(path: Path, process: int, calls: list[Call]) -> None:
 def test_files_are_merged_and_named_in_the_witness(tmp_path: Path, suffix: str, line: int) -> None:
     write_client(tmp_path / f"ann.{suffix}", 0, WRITES)
     write_client(tmp_path / f"bob.{suffix}", 1, [("read", 7, 1, 22), ("read", 7, 2, 40)])
-    assert verify(tmp_path).verdict is Verdict.HOLDS
+    assert verify(tmp_path).sentence() == f"{tmp_path.name} is linearizable"
     write_client(tmp_path / f"bob.{suffix}", 1, [("read", 7, 1, 22), ("read", 7, 1, 40)])
     result = verify(tmp_path)
     assert result.verdict is Verdict.VIOLATED

@@ -40,7 +40,7 @@ from dscheck.histories.history import (
     History,
 )
 from dscheck.histories.not_found import mark_not_found, move_not_found
-from dscheck.histories.sources.locations import get_line_offset, unpack_lines
+from dscheck.histories.sources.locations import find_common_folder, get_line_offset, unpack_lines
 from dscheck.histories.stored_readings import (
     export_alternatives,
     export_doubts,
@@ -64,7 +64,9 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     Raises:
         HistoryError: a file has no times, or its initial value or data type differs from the first file's.
     """
-    builder = Builder(name=histories[0].name, format=histories[0].format, ordered_in_time=one_clock)
+    builder = Builder(
+        name=find_common_folder(paths).name, format=histories[0].format, ordered_in_time=one_clock
+    )
     _check_compatible(histories)
     processes = [_list_processes(history) for history in histories]
     for number, history in enumerate(histories):
