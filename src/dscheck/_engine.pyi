@@ -997,7 +997,8 @@ class Reader:
         fractional_times: bool = False,
         excerpt: bool = False,
         places: str = "lines",
-        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], _FunctionTable] | None = None,
+        vocabulary: tuple[list[tuple[str, str]], list[tuple[str, str]], _FunctionTable, list[str]]
+        | None = None,
     ) -> Self:
         """Create a reader.
 
@@ -1014,7 +1015,8 @@ class Reader:
             places: How operations in json and edn are located: by "lines"; by "distinct lines", which
                 raises ParseError if two share one; or by "indices" from 0, to which 2**39 is added.
             vocabulary: (recorded function, new name) pairs; (recorded type or error, meaning) pairs, where
-                a meaning is ok, fail, unknown or absent; both in lower case; and the declared functions.
+                a meaning is ok, fail, unknown or absent; both in lower case; the declared functions; and
+                the fields to skip.
         """
     def feed(self, chunk: bytes) -> None:
         """Parse the next chunk of input. Raise ParseError if it is invalid."""

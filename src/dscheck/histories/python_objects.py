@@ -24,7 +24,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
 from dscheck.histories.reading import Source, finish_reading, read
-from dscheck.histories.vocabulary import use_vocabulary
+from dscheck.histories.vocabulary import current_vocabulary, use_vocabulary
 
 if TYPE_CHECKING:
     from dscheck.common.mappings import MappingSource
@@ -52,8 +52,8 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
     has timing fields, the operations are sequential.
 
     For files, `options` are those of `read`. Other sources accept `functions`, which renames functions. A
-    sequence also accepts `mapping`, the user's function that turns a log's records into operations. The items
-    are then such records, and the options `outcomes` and `ignore` apply too.
+    sequence also accepts `ignore`, and `mapping`, the user's function that turns a log's records into
+    operations. The items are then such records, and the option `outcomes` applies too.
 
     Raises:
         HistoryError: the history is invalid. The error's line is the operation's number.
@@ -69,7 +69,7 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
             return read(items, **options)
         if (mapping := options.pop("mapping", None)) is not None:
             return _read_records(items, mapping, options)
-        return _with_options(lambda: _build_from_operations(items), options)
+        return _with_options(lambda: _build_from_operations(items), options, ("functions", "ignore"))
     raise TypeError(
         f"{source!r:.80} is not a history; pass a file, a list of operations, or the result of read()"
     )
@@ -98,6 +98,8 @@ def _build_from_operations(operations: list[Any]) -> History:
     if not operations:
         raise HistoryError("there are no operations", file=_NAME)
     records = [dict(_iter_fields(record, number)) for number, record in enumerate(operations, 1)]
+    for record in records:  # the value of an ignored field need not be one that JSON can hold
+        record.update(dict.fromkeys(record.keys() & current_vocabulary().ignored))
     if not any(operation.keys() & _TIMING_FIELDS for operation in records):
         records = [
             {**record, "call": 2 * number, "return": 2 * number + 1} for number, record in enumerate(records)

@@ -9,7 +9,7 @@ The options must be known during parsing, because the name of a function decides
 result.
 
 A reader that uses an option adds its name to `applied`. Of the options that are not there, `finish` applies
-`functions` itself, and rejects `outcomes` and `decimal`.
+`functions` itself, and rejects the others.
 """
 
 from __future__ import annotations
@@ -65,11 +65,18 @@ class Vocabulary:
             (self.outcomes[pattern] for pattern in patterns if fnmatchcase(word, _escape(pattern))), ""
         )
 
-    def export_to_engine(self) -> tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable]:
-        """Return the `vocabulary` argument of the engine's reader, which applies functions and outcomes.
+    def apply_ignored(self) -> frozenset[str]:
+        """Return the ignored names, for a reader that skips them."""
+        self.applied.add("ignore")
+        return self.ignored
 
-        It is the pairs of both options, and the table of the built-in functions. That reader supports neither
-        patterns nor the meaning "refused", so those raise WrongOption.
+    def export_to_engine(
+        self,
+    ) -> tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable, list[str]]:
+        """Return the `vocabulary` argument of the engine's reader, which applies all but `decimal`.
+
+        It is the pairs of both options, the table of the built-in functions, and the ignored fields. That
+        reader supports neither patterns nor the meaning "refused", so those raise WrongOption.
         """
         for word, meaning in self.outcomes.items():
             if meaning == "refused" or "*" in word:
@@ -79,7 +86,7 @@ class Vocabulary:
                 raise WrongOption(f"{word}={meaning} applies only to tables and mappings", fix=fix)
         self.applied |= {"functions", "outcomes"}
         self.guesses = [Guess(word, meaning, "--outcomes") for word, meaning in self.outcomes.items()]
-        return [*self.functions.items()], [*self.outcomes.items()], FUNCTION_TABLE
+        return [*self.functions.items()], [*self.outcomes.items()], FUNCTION_TABLE, sorted(self.ignored)
 
     def finish(self, history: History) -> History:
         """Rename the functions unless the reader did, and enter the options in the account.
@@ -90,6 +97,8 @@ class Vocabulary:
             if getattr(self, name) and name not in self.applied:
                 problem = f"the format {history.format} is not a table, so the option does not apply"
                 raise WrongOption(problem, fix=f"omit {{{name}=}}")
+        if self.ignored and "ignore" not in self.applied:
+            raise WrongOption(f"the format {history.format} has no fields to ignore", fix="omit {ignore=}")
         if self.functions and "functions" not in self.applied:
             history = self._rename(history)
         renamed = [Guess.of_renaming(old, new, "--functions") for old, new in self.functions.items()]

@@ -70,6 +70,21 @@ def test_an_aborted_transaction_may_stop_early(source: str, tmp_path: Path) -> N
     assert pair(source, tmp_path, INVOKED, [READ], "fail").operation(0).outcome == "fail"
 
 
+@pytest.mark.parametrize("source", ["operation", "edn", "log"])
+@pytest.mark.parametrize("reason", ["aborted", ("conflict", 40001), (("deadlock", "x"),), {"code": 1}])
+def test_the_value_of_an_unsuccessful_completion_is_ignored(source: str, reason: Any, tmp_path: Path) -> None:
+    for outcome in ("fail", "info"):
+        operation = pair(source, tmp_path, INVOKED, reason, outcome).operation(0)
+        assert (operation.outcome, operation.micro) == (outcome, tuple(INVOKED))
+    with pytest.raises(HistoryError):
+        pair(source, tmp_path, INVOKED, reason)
+
+
+def test_the_steps_of_a_completion_are_needed_if_the_invocation_has_none(tmp_path: Path) -> None:
+    with pytest.raises(HistoryError, match="apend is not a micro-operation"):
+        pair("edn", tmp_path, None, [("apend", "x", 1)], "info")
+
+
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_completion_may_add_steps(source: str, tmp_path: Path) -> None:
     history = pair(source, tmp_path, INVOKED, completed := (READ, ("w", "y", 1), WRITE))

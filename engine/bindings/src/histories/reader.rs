@@ -21,8 +21,8 @@ pyo3::create_exception!(_engine, ParseError, PyException, "A history that cannot
 const LARGE_BUFFER_BYTES: usize = 1 << 26;
 
 /// How to read the words of a log: the user's pairs (logged function, its new name) and (logged outcome, its
-/// meaning), and the built-in functions.
-type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, FunctionTable);
+/// meaning), the built-in functions, and the fields to skip.
+type VocabularyTuple = (Vec<(String, String)>, Vec<(String, String)>, FunctionTable, Vec<String>);
 
 /// The names of the built-in functions, grouped by how their calls are read.
 #[derive(FromPyObject)]
@@ -54,11 +54,11 @@ impl From<FunctionTable> for DeclaredFunctions {
     }
 }
 
-fn to_vocabulary((functions, outcomes, table): VocabularyTuple) -> PyResult<Vocabulary> {
+fn to_vocabulary((functions, outcomes, table, ignored): VocabularyTuple) -> PyResult<Vocabulary> {
     let outcomes = outcomes.into_iter().map(|(word, name)| Some((word, Meaning::parse(&name)?)));
     let invalid = || PyValueError::new_err("an outcome means ok, fail, unknown or absent");
     let outcomes = outcomes.collect::<Option<_>>().ok_or_else(invalid)?;
-    Ok(Vocabulary { functions, outcomes, declared: table.into() })
+    Ok(Vocabulary { functions, outcomes, declared: table.into(), ignored })
 }
 
 /// A chunk that passes has no log prefixes, such as `12:00 INFO`, that Python must strip. `opener` is `#` for

@@ -4,7 +4,7 @@
 //! with that error becomes OK with the result nil, and such a delete becomes OK with the result false.
 
 use super::Pool;
-use super::columns::{Columns, INFO, OK};
+use super::columns::{Columns, FAIL, INFO, OK};
 use super::conventions::pair;
 use super::pool::{Kind, NIL};
 use super::recorder::{Payload, RawEvent, Recorder};
@@ -29,6 +29,14 @@ impl FormatOptions {
     pub(crate) fn function<'a>(&'a self, name: &'a str) -> &'a str {
         let name = self.vocabulary.function(name).unwrap_or(name);
         if self.jepsen { canonical_name(name) } else { name }
+    }
+
+    /// Whether an event of this type, with this error, completes a call that failed or may have failed.
+    pub(crate) fn is_unsuccessful(&self, kind: &str, error: &str) -> bool {
+        match self.vocabulary.meaning(kind, error) {
+            Some(meaning) => matches!(meaning, Meaning::Outcome(FAIL | INFO)),
+            None => matches!(kind, "fail" | "info"),
+        }
     }
 }
 

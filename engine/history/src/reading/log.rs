@@ -178,7 +178,16 @@ fn record_event(
     Edn::skip_space(text)?;
     // The outcome of a completion; `None` for an invocation or an unknown type.
     let mut recorded = outcome(kind.as_bytes());
-    let mut payload = parse_logged_value::<Edn>(text, recorder, options, name)?;
+    let value_begin = text.at;
+    let mut payload = match parse_logged_value::<Edn>(text, recorder, options, name) {
+        // The value of a call that did not succeed may be any form, such as the reason for an abort.
+        Err(error) if options.is_unsuccessful(kind, "") && recorder.knows_pending_call(Some(process)) => {
+            text.at = value_begin;
+            skip_form(text).map_err(|_| error)?;
+            Payload::Nothing
+        }
+        payload => payload?,
+    };
     // In the etcd tests, a failed cas is a valid result: the register held a different value.
     let pool = &mut recorder.columns.pool;
     let is_failed_cas = is_etcd && kind == "fail" && name == "cas";

@@ -29,7 +29,8 @@ pub fn find_header_field(name: &str) -> Option<&'static str> {
 
 /// `at` is the field's byte offset in the input.
 pub fn unknown_field_error(name: &str, at: usize) -> ReadError {
-    let names = "the names are in `dscheck guide history-format`; fields of your own begin with x-";
+    let names = "the names are in `dscheck guide history-format`; fields of your own begin with x-, \
+                 or are listed in {ignore=}";
     let fix = suggest_field(name).map_or(names.into(), |known| format!("did you mean {known}? {names}"));
     ReadError::at(at, format!("an unknown field: {name:.40}")).fix(fix)
 }

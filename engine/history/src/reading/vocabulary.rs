@@ -32,6 +32,8 @@ pub struct Vocabulary {
     pub functions: Vec<(String, String)>,
     pub outcomes: Vec<(String, Meaning)>,
     pub declared: DeclaredFunctions,
+    /// The fields to skip, in their exact spelling.
+    pub ignored: Vec<String>,
 }
 
 /// The names of the built-in functions that have each property. Python supplies them from the data types.

@@ -48,12 +48,16 @@ def as_history_errors(path: Path) -> Iterator[None]:
         ) from None
 
 
-def create_reader(shape: str, *, keeps_arguments: bool = False, **format_options: Any) -> Reader:
+def create_reader(
+    shape: str, *, keeps_arguments: bool = False, also_ignored: Sequence[str] = (), **format_options: Any
+) -> Reader:
     """With `keeps_arguments`, the engine does not drop the arguments of the reads in Jepsen's files."""
-    functions, outcomes, table = current_vocabulary().export_to_engine()
+    functions, outcomes, table, ignored = current_vocabulary().export_to_engine()
+    if shape != "log":  # a line of a text log has no names of fields
+        current_vocabulary().apply_ignored()
     if keeps_arguments:
         table = table._replace(jepsen_reads=[])
-    return Reader(shape, vocabulary=(functions, outcomes, table), **format_options)
+    return Reader(shape, vocabulary=(functions, outcomes, table, [*ignored, *also_ignored]), **format_options)
 
 
 def parse_file(path: Path, shape: str, scanner: CallScanner | None = None, **format_options: Any) -> Columns:

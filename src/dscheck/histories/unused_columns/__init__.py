@@ -123,7 +123,7 @@ def with_unused_columns(
         is_mapped: whether they are the fields that a mapping never read.
     """
     noun = "field" if is_mapped else "column"
-    declared = {*ignored, *current_vocabulary().ignored}
+    declared = {*ignored, *current_vocabulary().apply_ignored()}
     skipped = [header for header in columns if _is_covered(header, declared)]
     examined = {header: cells for header, cells in columns.items() if header not in skipped}
     settled_roles = {role for role, header in (named or {}).items() if not header or role == "key"}

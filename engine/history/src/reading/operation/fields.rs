@@ -109,12 +109,17 @@ pub fn parse_fields<'a, S: Syntax>(
         let begin = text.at;
         let name = &*parse_field_name::<S>(text, &mut recorder.columns.pool)?;
         S::skip_colon(text)?;
+        first = false;
+        if options.vocabulary.ignored.iter().any(|ignored| ignored == name) && !fields.header {
+            recorder.columns.skipped.field(name);
+            skip::<S>(text, &mut recorder.columns.pool)?;
+            continue;
+        }
         let at = text.at;
         parse_field::<S>(text, recorder, options, &mut fields, name, begin)?;
         if name == "error" {
             fields.error = text.part(at, text.at);
         }
-        first = false;
     }
     if text.bytes[text.at - 1] != b'}' {
         return Err(ReadError::at(text.at - 1, "an operation ends with a bracket of the wrong kind"));

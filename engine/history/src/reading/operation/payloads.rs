@@ -38,7 +38,13 @@ pub fn parse_payloads<S: Syntax>(
         let argument = parse_payload::<S>(text, recorder, options, argument, expected)?;
         let has_two_lists = argument == Payload::Micros && !matches!(result, FieldValue::Nothing);
         let invoked = if has_two_lists { recorder.micro_ops.clone() } else { Vec::new() };
-        let result = parse_payload::<S>(text, recorder, options, result, expected)?;
+        let result = match parse_payload::<S>(text, recorder, options, result, expected) {
+            Err(_) if is_result_unused(recorder, options, fields, argument) => {
+                recorder.micro_ops = invoked;
+                return Ok((argument, Payload::Nothing));
+            }
+            result => result?,
+        };
         if result == Payload::Micros && !matches!(fields.kind, Some("fail" | "info")) {
             recorder.warn_of_added_steps(invoked.len());
             micro_operations::check_completion(invoked.into_iter(), &recorder.micro_ops, line)?;
@@ -56,6 +62,22 @@ pub fn parse_payloads<S: Syntax>(
     let micro_ops =
         parse_payload::<S>(text, recorder, options, FieldValue::Deferred(begin), MicroOps::Required)?;
     Ok(if fields.is_return() { (Payload::Nothing, micro_ops) } else { (micro_ops, Payload::Nothing) })
+}
+
+/// Whether the call did not succeed, and its argument is known. Its result may then be anything, such as the
+/// reason for an abort.
+fn is_result_unused(
+    recorder: &mut Recorder,
+    options: &FormatOptions,
+    fields: &Fields,
+    argument: Payload,
+) -> bool {
+    let has_argument = if fields.is_whole() {
+        argument != Payload::Nothing
+    } else {
+        recorder.knows_pending_call(fields.process)
+    };
+    has_argument && options.is_unsuccessful(fields.kind.unwrap_or(""), fields.error)
 }
 
 /// Parses the value in a line of a text log, by the same rules as the field `value` of a map.

@@ -223,6 +223,17 @@ impl Recorder {
         self.columns.argument.get(pending as usize).copied()
     }
 
+    /// Whether the process has a pending call, whose invocation says what it does. That of a transaction may
+    /// leave the steps to its completion.
+    pub(crate) fn knows_pending_call(&mut self, process: Option<i64>) -> bool {
+        let row = process.map_or(NONE, |process| self.processes.state_mut(process).pending) as usize;
+        self.columns.function.get(row).is_some_and(|&function| {
+            self.columns.functions[function as usize] != "txn"
+                || self.columns.argument[row] != NIL
+                || self.invoked_micro_ops(row).len() > 0
+        })
+    }
+
     /// Records a note at the current event position.
     pub(crate) fn note(&mut self, line: u64, phase: &str, name: String, detail: i64, time: Option<i64>) {
         let (phase, position) = (phase.to_owned(), self.next_position);

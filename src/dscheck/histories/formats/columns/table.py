@@ -94,7 +94,7 @@ class Table:
             raise HistoryError("the table has no rows", fix="it needs a header and at least one row")
         # Flattening turns a nested column `meta` into `meta.host` and so on, and ignoring `meta` covers all
         # of those. A column that `mapping` names is kept even then.
-        names = current_vocabulary().ignored
+        names = current_vocabulary().apply_ignored()
         flat = flatten_columns(headers, list(map(Column.of, columns)), [*mapping.values(), *names])
         flattened = [(header, Column.of(cells)) for header, cells in flat]
         headers = [header.strip() for header, _ in flattened]

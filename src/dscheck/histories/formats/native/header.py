@@ -46,6 +46,7 @@ from dscheck.histories.history import (
 )
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
+from dscheck.histories.vocabulary import current_vocabulary
 
 _FIELDS: Final[dict[str, type]] = {
     "dscheck": int,
@@ -122,7 +123,7 @@ def read_header(path: Path) -> dict[str, Any]:
         problem = f"unknown format version {json.dumps(fields['dscheck'])}"
         raise HistoryError(problem, file=path, line=1, fix=f"dscheck reads version {VERSION}")
     for name, value in fields.items():
-        if name not in _FIELDS and not name.startswith("x-"):
+        if name not in _FIELDS and not name.startswith("x-") and name not in current_vocabulary().ignored:
             fix = _suggest(name, _FIELDS) or f"the fields are {', '.join(_FIELDS)}"
             raise HistoryError(f"unknown header field {name!r}", file=path, line=1, fix=fix)
         if not isinstance(value, _FIELDS.get(name, object)):
