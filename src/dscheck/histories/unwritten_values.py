@@ -1,4 +1,4 @@
-"""Detect values that a table's reader may have misread, so that they cause no false violation.
+"""Detect values that may have been misread, so that they cause no false violation.
 
 A read of a value that no call wrote is a violation. But in a log of unknown origin, it more often has a
 harmless cause:
@@ -9,7 +9,8 @@ harmless cause:
     get(k) -> "empty"                      nothing was found; see `placeholders`
 
 For the first three, the history gets an alternative reading that makes a violation on the affected keys
-undecided.
+undecided. The reader of tables looks for all four, since a cell has no type, and its column is a guess. In
+any format, the checker looks for the first: see `suspect_wrappers`.
 """
 
 from __future__ import annotations
@@ -85,17 +86,43 @@ def _with_other_form(history: History, accesses: Accesses) -> History:
     written = [get_stored(decode(code)) for code in np.unique(accesses.written).tolist()]
     written_reprs = set(map(repr, written))
     unwritten = [result for result in results if repr(result) not in written_reprs]
-    written_texts = {str(scalar) for value in written for scalar in iter_scalars(value)}
     is_none_written = is_unwritten.all() and len(unwritten) == len(results)
-    if unwritten and all(not written_texts.isdisjoint(_iter_contents(result)) for result in unwritten):
-        example = shorten_input(str(unwritten[0]))
-        cause = f"results such as {example}, which are written values in another form"
-    elif is_none_written and len(set(map(repr, unwritten))) >= _SEVERAL:
+    cause = _describe_wrappers(unwritten, written)
+    if not cause and is_none_written and len(set(map(repr, unwritten))) >= _SEVERAL:
         cause = "the form of the values, since no read returns one that was written"
-    else:
-        return history
-    keys = frozenset(accesses.keys[is_unwritten].tolist())
-    return with_alternative_on_keys(history, Alternative(cause, _REMEDY, keys, name="unwritten-values"))
+    return (
+        with_alternative_on_keys(history, _on_keys(cause, accesses.keys[is_unwritten])) if cause else history
+    )
+
+
+def suspect_wrappers(history: History) -> Alternative | None:
+    """Return an alternative if no read returns a written value as it is, but each result contains one.
+
+    If other reads are plain, a result such as [1, 2] comes from the system, and remains a violation. So does
+    "1" for 1, whose witness points out the types.
+    """
+    accesses = list_accesses(history)
+    if accesses is None or np.isin(accesses.read, accesses.written).any():
+        return None
+    decode = history.values.value
+    results = [decode(code) for code in np.unique(accesses.read)[:_SAMPLE_RESULTS].tolist()]
+    written = [decode(code) for code in np.unique(accesses.written).tolist()]
+    if not set(map(str, written)).isdisjoint(map(str, results)):
+        return None
+    cause = _describe_wrappers(results, written)
+    return _on_keys(cause, accesses.keys) if cause else None
+
+
+def _describe_wrappers(results: list[Any], written: list[Any]) -> str:
+    """Return the cause for an alternative if each of the results contains a written value; else ""."""
+    texts = {str(scalar) for value in written for scalar in iter_scalars(value)}
+    if not results or any(texts.isdisjoint(_iter_contents(result)) for result in results):
+        return ""
+    return f"results such as {shorten_input(str(results[0]))}, which are written values in another form"
+
+
+def _on_keys(cause: str, keys: Codes) -> Alternative:
+    return Alternative(cause, _REMEDY, frozenset(keys.tolist()), name="unwritten-values")
 
 
 def _expects_unwritten_values(history: History, written: Codes) -> bool:

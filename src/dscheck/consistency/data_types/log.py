@@ -20,6 +20,7 @@ from dscheck.consistency.definitions import delivery_levels, replication_levels
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.records import are_steps, mark_log_operations
+from dscheck.consistency.deliveries.send_results import interpret_send_results
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability.near_linear import logs
@@ -46,6 +47,9 @@ class LogType(DataType):
             if levels[0] in replication_levels.LEVELS:
                 return replication.check_logs(history, levels)
             return deliveries.check(history, LogChecker, levels)
+
+    def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
+        return interpret_send_results(history)
 
     def mark_used(self, history: History) -> Rows:
         of_groups = ("commit", "committed", "subscribe") if "commit" in history.functions else ("committed",)

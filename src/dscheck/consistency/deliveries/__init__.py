@@ -11,6 +11,7 @@ whether all messages can then have been acknowledged is a problem of maximum flo
     queue_losses    reports lost messages; accounting matches the messages with their last deliveries
     redeliveries    reports deliveries after a confirmed ack
     logs            the checker of logs, which uses all the other modules:
+    send_results    finds the offsets in the results of sends
     records         extracts the sent and the polled records
     messages        groups them by partition and value
     consumers       follows the positions of consumers and their groups

@@ -23,7 +23,7 @@ import numpy.typing as npt
 
 from dscheck.histories.building import CHANGED_STEP, CHANGED_STEP_FIX
 from dscheck.histories.history import OK, History
-from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, Values
+from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, Codes, Values
 from dscheck.specifications.log import NO_OFFSET
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import format_literal
@@ -80,11 +80,17 @@ def mark_log_operations(history: History) -> npt.NDArray[np.bool_]:
     These are the calls of `send`, `poll` and `txn`, and any other whose argument or result is a list of
     steps.
     """
-    used, parser = history.calls(*STEPS, "txn"), _Parser(history.values)
+    used = history.calls(*STEPS, "txn")
     for codes in (history.argument, history.result):
-        rows = np.flatnonzero(~used & (codes >= COMPOUND) & (codes < ATOM))
-        used[rows] = [bool(parser.list_steps(code)) for code in codes[rows].tolist()]
+        used |= mark_step_lists(history, codes, ~used)
     return used
+
+
+def mark_step_lists(history: History, codes: Codes, among: npt.NDArray[np.bool_]) -> npt.NDArray[np.bool_]:
+    """Return a mask of the rows `among` these whose entry in the column `codes` is a list of steps."""
+    marked, parser = among & (codes >= COMPOUND) & (codes < ATOM), _Parser(history.values)
+    marked[marked] = [bool(parser.list_steps(code)) for code in codes[marked].tolist()]
+    return marked
 
 
 def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]:

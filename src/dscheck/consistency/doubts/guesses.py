@@ -3,6 +3,7 @@
 the guess                                       the alternative
 the reader took an unknown error for a timeout  it was a refusal; readers add these to the history
 a read returned the value `:not-found`          it found nothing
+a read returned `Some(5)`, which nothing wrote  it is the 5 that was written
 `push` and `pop` are those of a stack           they are those of a queue
 `add(2) -> 2` only repeats the argument         2 is a real result
 `enqueue(a) -> 3` only acknowledges the call    3 is the new length, or the position of a
@@ -43,9 +44,10 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.absent_words import guess_absent_words
-from dscheck.histories.alternatives import Change
+from dscheck.histories.alternatives import Change, with_alternatives
 from dscheck.histories.capture.options import mark_affected
 from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
+from dscheck.histories.unwritten_values import suspect_wrappers
 from dscheck.histories.values import COMPOUND, NIL
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.functions import ResultKind
@@ -77,6 +79,7 @@ def iter_readings(
             )
     if any(result.verdict is Verdict.VIOLATED for result in results):
         yield from _iter_word_readings(interpretation)
+        interpretation = _suspect_wrappers(interpretation)
         if has_beginning:
             yield from iter_excerpt_readings(interpretation)
     if interpretation.decisions.is_guessed:
@@ -108,6 +111,15 @@ def _iter_word_readings(interpretation: Interpretation) -> Iterator[AlternativeR
         yield AlternativeReading(
             guess.cause, guess.remedy, partial(_change_input, guess.change), name=guess.name
         )
+
+
+def _suspect_wrappers(interpretation: Interpretation) -> Interpretation:
+    """Add the alternative that reads return the written values in another form, for `_iter_key_readings`."""
+    recorded = interpretation.recorded
+    guess = suspect_wrappers(interpretation.history) if interpretation.may_misread_results else None
+    if guess is None or any(guess.name == known.name for known in recorded.alternatives):
+        return interpretation
+    return replace(interpretation, recorded=with_alternatives(recorded, guess))
 
 
 def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:

@@ -10,6 +10,7 @@ uses the other modules in this order:
     function_names      renames synonyms, such as `tryLock` to `acquire`
     datatypes           detects the data type
     sizes               finds a collection's `size` and `is_empty`
+    wrapped_results     takes the values out of the maps that reads return
     final_reads         validates the marks of final reads
     implicit_keys       finds keys that were recorded as arguments
     shapes              refuses malformed arguments

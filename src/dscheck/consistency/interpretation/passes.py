@@ -44,6 +44,7 @@ from dscheck.consistency.interpretation.locks import (
     has_owner_arguments,
 )
 from dscheck.consistency.interpretation.shapes import check_shapes
+from dscheck.consistency.interpretation.wrapped_results import unwrap_reads
 from dscheck.consistency.request import Request
 from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.formats.encoding import from_json, to_json
@@ -152,6 +153,18 @@ class Interpretation:
         has_repeats = len(np.unique(self.history.argument[adds])) < adds.sum()
         may_be_list = has_repeats and self.history.values.code(False) not in self.history.result[adds]
         return not (may_be_list and self.decisions.is_guessed)
+
+    @property
+    def may_misread_results(self) -> bool:
+        """Whether the form of the results is unknown.
+
+        It is known for a user's specification, for a store with versions, and for a workload of `record` or
+        `simulate`, whose histories have an account of their calls.
+        """
+        decisions = self.decisions
+        return not (
+            is_own(decisions.specification) or decisions.is_versioned or self.source.account.exercised
+        )
 
     def decide(self, **decisions: object) -> Interpretation:
         return replace(self, decisions=replace(self.decisions, **decisions))  # type: ignore[arg-type]
@@ -445,6 +458,10 @@ def _check_shapes(interpretation: Interpretation) -> Interpretation:
     return interpretation
 
 
+def _unwrap_reads(interpretation: Interpretation) -> Interpretation:
+    return interpretation.change(unwrap_reads) if interpretation.may_misread_results else interpretation
+
+
 _VALUE_PASSES: Final = (
     _for_specification(infer_keys),
     _check_shapes,
@@ -466,6 +483,7 @@ PASSES: Final = (
     _choose_datatype,
     _add_sizes,
     _drop_owners,
+    _unwrap_reads,
     _check_options,
     _parse_initial,
     *_VALUE_PASSES,
