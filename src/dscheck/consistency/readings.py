@@ -156,7 +156,7 @@ def _leaves_out_operations(other: History, history: History) -> bool:
     """Return whether a reading, which gave `other`, has weakened operations that a witness may rely on."""
     if not np.array_equal(other.key, history.key):
         return False
-    if other.micro and history.micro and len(other.micro.key) < len(history.micro.key):
+    if other.micro and history.micro and not np.array_equal(other.micro.value, history.micro.value):
         return True
     has_same_outcomes = np.array_equal(other.outcome, history.outcome)
     return not (has_same_outcomes and np.array_equal(other.process, history.process))
@@ -192,7 +192,8 @@ def _choose_witnesses(
     anomalies = []
     for anomaly in second.anomalies:
         rows = set(anomaly.witness.operations)
-        containing = (earlier for earlier in first.anomalies if rows <= set(earlier.witness.operations))
+        similar = (earlier for earlier in first.anomalies if earlier.name == anomaly.name)
+        containing = (earlier for earlier in similar if rows <= set(earlier.witness.operations))
         note = "a result that may mean no value is taken for nil here; the level is violated either way"
         anomalies.append(
             next(containing, with_detail(anomaly, note) if is_replaced[list(rows)].any() else anomaly)

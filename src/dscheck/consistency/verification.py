@@ -28,7 +28,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.doubts.vacuity import build_account, doubt_untested_levels
 from dscheck.consistency.findings import report_finding, report_node_failures
-from dscheck.consistency.interpretation.excerpts import EXCERPT_CONDITION
+from dscheck.consistency.interpretation.excerpts import EXCERPT_CONDITION, assumes_no_hidden_calls
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
     NOTHING_TESTED,
@@ -294,7 +294,7 @@ class Verification(Outcome):
                 if violated == [self.requested_levels[0]] and not self._has_noun_level
                 else "violates"
             )
-            condition = EXCERPT_CONDITION if self.history.metadata.is_excerpt else ""
+            condition = EXCERPT_CONDITION if assumes_no_hidden_calls(self.history) else ""
             return f"{verb} {join_with_and(violated)}{condition}"
         if self._is_blocked_by_account:
             return f"is undecided{given_up}: {self._why_undecided}"

@@ -91,6 +91,7 @@ FORMATS_BY_NAME: Final = {
     "jepsen-edn": _Entry("dscheck.histories.formats.jepsen.edn", detection.score_jepsen_edn),
     "jepsen-json": _Entry("dscheck.histories.formats.jepsen.json", detection.score_jepsen_json),
     "jepsen-log": _Entry("dscheck.histories.formats.jepsen.log", detection.score_jepsen_log),
+    "jepsen-cycles": _Entry("dscheck.histories.formats.jepsen.cycles", detection.score_jepsen_cycles),
     "etcd": _Entry("dscheck.histories.formats.etcd.reading", detection.score_etcd),
     "lincheck": _Entry("dscheck.histories.formats.lincheck.reading", detection.score_lincheck),
     "dbcop": _Entry("dscheck.histories.formats.academic.dbcop", detection.score_dbcop),

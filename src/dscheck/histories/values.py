@@ -23,7 +23,7 @@ from __future__ import annotations
 
 import struct
 from array import array
-from collections.abc import Sequence, Sized
+from collections.abc import Iterator, Sequence, Sized
 from dataclasses import dataclass, field
 from decimal import Decimal
 from fractions import Fraction
@@ -252,11 +252,16 @@ class Values:
             self._atom_codes = {_make_atom_key(atom): ATOM + index for index, atom in enumerate(self.atoms)}
         return self._atom_codes
 
+    def _iter_interned(self) -> Iterator[int]:
+        """Iterate over the codes of the compounds that `code` may return."""
+        return iter(range(COMPOUND, COMPOUND + len(self.kinds)))
+
     def _intern_compound(self, kind: int, items: tuple[int, ...]) -> int:
         if self._compound_codes is None:
-            self._compound_codes = {}
-            for row, row_kind in enumerate(self.kinds):
-                self._compound_codes[row_kind, tuple(self.item_codes(COMPOUND + row))] = COMPOUND + row
+            self._compound_codes = {
+                (self.kinds[code - COMPOUND], tuple(self.item_codes(code))): code
+                for code in self._iter_interned()
+            }
         if (kind, items) not in self._compound_codes:
             self._compound_codes[kind, items] = COMPOUND + len(self.kinds)
             self.kinds.append(kind)

@@ -44,6 +44,8 @@ SAMPLES = {
     "awdit": b"w 4 2\nr 4 2\n-----\nr 1 1\n=====\nw 1 1\n",
     "limo": b"# @object atomic-queue\n[1] call enq(a)\n[2] call deq\n[2] return empty\n"
     b"[1] return\n[3] call deq\n[3] return a\n",
+    "jepsen-cycles": b"Let:\n  T1 = {:type :ok, :process 1, :value [[:r 1 [2]]], :index 9}\n"
+    b"  T2 = {:type :ok, :process 2, :value [[:append 1 2]], :index 4}\n",
     "polylin": b"# queue\nenq 2 0 1\ndeq 2 2 3\nenq 1 1 2\ndeq -1 7 9\npeek 1 8 9\n",
     "timekiller": json.dumps([TRANSACTION, {**TRANSACTION, "sid": 2}], indent=1).encode(),
     "json": b'{"client":1,"op":"put","key":"x","value":1,"start":1,"end":2,"error":null}\n'

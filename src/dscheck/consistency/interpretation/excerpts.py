@@ -32,7 +32,14 @@ def has_initial_state(model: str | Specification | None) -> bool:
     return not is_own(model) and model.beginning is not None and model.beginning is not False
 
 
+def assumes_no_hidden_calls(history: History) -> bool:
+    """The checks of a partial history allow for any missing call."""
+    return history.metadata.is_excerpt and not history.metadata.is_partial
+
+
 def assume_no_hidden_calls(history: History) -> History:
+    if not assumes_no_hidden_calls(history):
+        return history
     return replace(history, account=history.account + Account(assumptions=(_ASSUMPTION,)))
 
 

@@ -3,6 +3,7 @@
     check              the entry point, which chooses the algorithm
     transactions       inspects the micro-operations, and copies them into the engine
     initial_elements   removes the initial elements of lists
+    unrecorded_writes  removes from the reads what missing transactions wrote
     dependency_graph   searches for cycles, with the part of the version order that reads show
     anomalies          names them, and has the table of shapes
     explanations       describes their edges

@@ -52,6 +52,7 @@ from dscheck.consistency.isolation.transactions import (
     infer_from_appends,
     validate_list_reads,
 )
+from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     Anomaly,
@@ -154,10 +155,13 @@ def _check_levels(
     failed = FailedWrites(history)
     results = {name: failed.annotate(result) for name, result in results.items()}
     # A partial history lacks some transactions, which may have appended the elements that look wrong.
-    if is_lists and history.metadata.is_partial:
-        results = {
-            name: undecided_if_violated(result, MISSING_PARTS_REASON) for name, result in results.items()
-        }
+    violated = [name for name, result in results.items() if result.verdict is Verdict.VIOLATED]
+    if is_lists and history.metadata.is_partial and violated:
+        own = replace(keep_recorded_writes(history), hints={**history.hints, "partial": False})
+        for result in _check_levels(own, violated, budget.remaining(), are_requested):
+            if result.verdict is not Verdict.VIOLATED:
+                result = undecided_if_violated(results[result.level], MISSING_PARTS_REASON)
+            results[result.level] = result
     return [results.get(name) or mark_unchecked(name, abort_reason) for name in requested]
 
 

@@ -6,7 +6,7 @@ that does not begin with 7, such as [1], has lost an element, which is an anomal
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -31,7 +31,8 @@ class AliasedValues(Values):
 
     @classmethod
     def copy_from(cls, values: Values) -> AliasedValues:
-        return cls(values.atoms, values.kinds[:], values.offsets[:], values.items[:])
+        originals = dict(values.originals) if isinstance(values, AliasedValues) else {}
+        return cls(values.atoms, values.kinds[:], values.offsets[:], values.items[:], originals=originals)
 
     def value(self, code: int) -> object:
         return Values.value(self, self.originals.get(code, code))
@@ -42,8 +43,11 @@ class AliasedValues(Values):
         self.kinds.append(LIST)
         self.items.extend(items)
         self.offsets.append(len(self.items))
-        self.originals[code] = original
+        self.originals[code] = self.originals.get(original, original)
         return code
+
+    def _iter_interned(self) -> Iterator[int]:
+        return (code for code in Values._iter_interned(self) if code not in self.originals)
 
 
 def encode_initial_elements(history: History) -> tuple[int, ...]:

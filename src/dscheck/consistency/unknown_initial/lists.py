@@ -1,10 +1,13 @@
-"""Propose the initial elements of lists in transactions, for a log that begins in mid-run.
+"""Find the initial elements of lists in transactions, for a log that begins in mid-run.
 
-    r(x) = [1, 2]    append(x, 3)    r(x) = [1, 2, 3]
+    r(x) = [1, 2, 3]    append(x, 3)    r(x) = [1, 2, 3, 4]
 
-Lists only grow, so the initial list is a prefix of every read: here, of [1, 2]. It must also contain each
-element that the log never appends, so it is exactly [1, 2]. If the log appended 2, both [1] and [1, 2] would
-be candidates. NIL stands for the empty list.
+Lists only grow, so the initial list is a prefix of every read. Elements are unique, so it has none that the
+log appends, even in a transaction that failed. Here it is [1, 2]. A shorter one would only leave more
+elements unexplained, so each key has a single candidate. NIL stands for the empty list.
+
+If the log itself appends an element twice, the elements of that key are not unique. Any prefix that reaches
+the last element which the log never appends is then a candidate.
 """
 
 from __future__ import annotations
@@ -18,8 +21,9 @@ from typing import Any
 import numpy as np
 
 from dscheck.consistency.isolation.initial_elements import AliasedValues
-from dscheck.consistency.unknown_initial.registers import list_observed
-from dscheck.histories.history import APPEND, FAIL, NEVER, OK, READ, History
+from dscheck.consistency.isolation.unrecorded_writes import find_repeating_keys
+from dscheck.consistency.unknown_initial.registers import list_observed, list_written
+from dscheck.histories.history import OK, READ, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 
 
@@ -27,41 +31,31 @@ class Lists:
     """Proposes initial lists, as a map from key code to list code. A key that is not in it starts empty."""
 
     initial: Any = None
+    has_unique_values = True
 
     def __init__(self, history: History) -> None:
         self._values = history.values
-        first_appends = _find_first_appends(history)
-        reads, first_read_ends = defaultdict[int, set[int]](set), dict[int, int]()
-        seen = list_observed(history)
-        read_ends = history.returned[seen.row].tolist()
-        for key, value, end in zip(seen.key.tolist(), seen.value.tolist(), read_ends, strict=True):
+        seen, written = list_observed(history), list_written(history)
+        appended = set(zip(written.key.tolist(), written.value.tolist(), strict=True))
+        repeating = set(find_repeating_keys(history).tolist())
+        reads = defaultdict[int, set[int]](set)
+        for key, value in zip(seen.key.tolist(), seen.value.tolist(), strict=True):
             reads[key].add(value)
-            first_read_ends[key] = min(end, first_read_ends.get(key, NEVER))
-        self._prefixes = {key: self._find_common_prefix(codes) for key, codes in reads.items()}
-        """For each key, the prefix that all reads share. The initial list is a prefix of that."""
-        self._shortest: dict[int, int] = {}
-        """By key, the least length of the initial list: it must reach the last element never appended."""
-        self.likely: dict[int, int] = {}
-        """By key, the likeliest initial list.
-
-        It is the shortest one, extended to the last element that some read had returned before its first
-        append was invoked. In `r(x) = [1, 2]` followed by `append(x, 2)`, the 2 was probably there already.
-        """
-        for key, prefix in self._prefixes.items():
-            likely_size = 0
-            for size, element in enumerate(prefix, 1):
-                if (key, element) not in first_appends:
-                    self._shortest[key] = likely_size = size
-                elif first_appends[key, element] > first_read_ends[key]:
-                    likely_size = size
-            if likely_size:
-                self.likely[key] = self._encode(prefix[:likely_size])
+        self._choices: dict[int, list[int]] = {}
+        for key, codes in reads.items():
+            prefix = self._find_common_prefix(codes)
+            is_appended = [(key, element) in appended for element in prefix]
+            if key in repeating:
+                least = max((size for size, found in enumerate(is_appended, 1) if not found), default=0)
+                sizes = list(range(least, len(prefix) + 1))
+            else:
+                sizes = [[*is_appended, True].index(True)]
+            self._choices[key] = [self._encode(prefix[:size]) for size in sizes]
+        self.likely = {key: codes[0] for key, codes in self._choices.items() if codes[0] != NIL}
 
     def list_choices(self, part: History, key: int) -> list[int]:
-        """Return the possible initial values of a key: each has the elements that were never appended."""
         del part
-        prefix = self._prefixes.get(key, ())
-        return [self._encode(prefix[:size]) for size in range(self._shortest.get(key, 0), len(prefix) + 1)]
+        return self._choices.get(key, [NIL])
 
     def apply(self, history: History, chosen: Mapping[int, int]) -> History:
         """If x starts as [1, 2], then `r(x) = [1, 2, 3]` becomes `r(x) = [3]`, except in messages."""
@@ -88,18 +82,3 @@ class Lists:
 
     def _encode(self, items: Sequence[int]) -> int:
         return self._values.code(tuple(map(self._values.value, items))) if items else NIL
-
-
-def _find_first_appends(history: History) -> dict[tuple[int, int], int]:
-    """Map each key and element to the invocation of its first append.
-
-    If that append failed, the result is NEVER: it had no effect, so it counts as later than every read.
-    Without real time, any other append gets -1, since it may have preceded every read.
-    """
-    micro = history.micro
-    assert micro is not None
-    begins = np.where(history.outcome == FAIL, NEVER, history.invoked if history.ordered_in_time else -1)
-    begins = np.repeat(begins, np.diff(micro.offsets))
-    appends = np.flatnonzero(micro.kind == APPEND)[::-1]  # backwards, so that the first one stays in the map
-    elements = zip(micro.key[appends].tolist(), micro.value[appends].tolist(), strict=True)
-    return dict(zip(elements, begins[appends].tolist(), strict=True))

@@ -12,20 +12,20 @@ limits it to a margin at each end. Also, at a level without real time, reads may
 before the log.
 
 After a violation, the history is checked again with unknown outcomes for the calls that such writes could
-affect. If it then passes, the verdict is undecided.
+affect. If it then passes, the verdict is undecided. Transactions with unique values are also checked with
+reads that show only the log's own writes, since no missing write can explain a violation among those.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
 from functools import partial
-from itertools import chain
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes, remove_transactions
 from dscheck.consistency.levels import Family, resolve
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.unknown_initial.lists import Lists
@@ -42,30 +42,47 @@ _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation]:
     """Return the variants of the history in which a violation cannot be due to a missing write.
 
-    A violation stands if any variant has it. There are up to two:
+    A violation stands if any variant has it. There are up to three:
 
-    1. For every level: the calls that a missing write may affect get unknown outcomes. These are the early
-       calls, the late calls with a new result, and the reads of several versions from before the log.
-    2. For the `_ATOMIC_LEVELS` only. There, no read after the early margin may return an old version, so the
+    1. If values are unique: the reads show only what the log writes.
+    2. Except for lists, where the first variant has all that this one would: the calls that a missing write
+       may affect get unknown outcomes. These are the early calls, the late calls with a new result, and the
+       reads of several versions from before the log.
+    3. For the `_ATOMIC_LEVELS` only. There, no read after the early margin may return an old version, so the
        reads of such versions keep their results. Also, the early calls that have ended are left out. With
        an unknown outcome they could take effect at any later time, and so hide a violation. Their real
-       effects precede all calls that are not early, so the unknown initial values include them.
+       effects precede all calls that are not early, so the unknown initial values include them. In a list,
+       the element of any early call may precede that of a missing one, so all early calls are left out.
     """
-    margins = _mark_margins(interpretation.history)
+    history = interpretation.history
+    margins = _mark_margins(history)
+    # `candidates` serves only to identify the data type: `Lists`, `Registers`, or None for any other.
+    candidates = propose(interpretation, Family.SESSIONS)
     if interpretation.decisions.is_versioned:  # in a store with versions, any write may affect any result
-        affected = in_margins = margins.early | margins.late
+        in_margins = margins.early | margins.late
     else:
-        in_margins = margins.early | _mark_new_results(interpretation.history, margins.late)
-        affected = in_margins | _mark_reads_of_old_versions(interpretation)
-    if not affected.any():
-        return [interpretation]
-    variants = [interpretation.change(partial(forget_outcomes, affected))]
+        in_margins = margins.early | _mark_new_results(history, margins.late)
+    variants = []
+    has_unique_values = candidates is not None and candidates.has_unique_values
+    if has_unique_values:
+        variants.append(interpretation.change(keep_recorded_writes))
+        if history.metadata.is_partial:  # writes may be missing anywhere, and not only in the margins
+            return variants
+    if not isinstance(candidates, Lists):
+        affected = in_margins if candidates is None else in_margins | _mark_reads_of_old_versions(history)
+        if not affected.any():
+            return [interpretation]
+        variants.append(interpretation.change(partial(forget_outcomes, affected)))
     levels = [resolve(name)[0] for name in interpretation.decisions.levels]
     default = "strict-serializable" if interpretation.decisions.is_transactional else "linearizable"
     atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
-    if atomic and interpretation.history.ordered_in_time:
-        atomic_variant = interpretation.change(partial(forget_outcomes, in_margins)).without(margins.ended)
-        variants.append(atomic_variant.decide(levels=atomic))
+    if atomic and history.ordered_in_time:
+        variant = interpretation.change(partial(forget_outcomes, in_margins)).decide(levels=atomic)
+        if has_unique_values:  # a failed write would still keep its value out of the initial state
+            absorbed = margins.early if isinstance(candidates, Lists) else margins.ended
+            variants.append(variant.change(partial(remove_transactions, absorbed)))
+        else:
+            variants.append(variant.without(margins.ended))
     return variants
 
 
@@ -137,30 +154,15 @@ def _mark_new_results(history: History, late: Rows) -> Rows:
     return np.isin(np.arange(len(history)), seen.row[is_new])
 
 
-def _mark_reads_of_old_versions(interpretation: Interpretation) -> Rows:
-    """Mark the reads of what the log never wrote, on the keys where those reads disagree.
+def _mark_reads_of_old_versions(history: History) -> Rows:
+    """Mark the reads of values that the log never wrote, on the registers where those reads disagree.
 
     One initial value cannot explain them, but stale reads of several versions from before the log can.
     """
-    history = interpretation.history
-    marked = np.zeros(len(history), np.bool_)
-    # `candidates` serves only to identify the data type: `Lists`, registers, or None for any other.
-    candidates = propose(interpretation, Family.SESSIONS)
-    if candidates is None:
-        return marked
     seen, written = list_observed(history), list_written(history)
-    known = set(zip(written.key.tolist(), written.value.tolist(), strict=True))
-    # By key and by old version, the rows that read it. The old version is the part of a result that the log
-    # never wrote. If the log writes only 3, a register's result 1 has the version (1,), and its result 3 has
-    # none. The list [1, 2, 3] has the version (1, 2). The list [3] has the version (), which counts too,
-    # since it shows that the list was empty before.
-    readers = defaultdict[int, dict[tuple[int, ...], list[int]]](dict)
-    for row, key, value in zip(*(column.tolist() for column in seen), strict=True):
-        parts = candidates.list_items(value) if isinstance(candidates, Lists) else [value]
-        version = tuple(part for part in parts if (key, part) not in known)
-        if version or isinstance(candidates, Lists):
-            readers[key].setdefault(version, []).append(row)
-    for versions in readers.values():
-        if len(versions) > 1:
-            marked[list(chain.from_iterable(versions.values()))] = True
-    return marked
+    both = seen.join(written)
+    seen_versions, written_versions = np.split(number_groups(both.key, both.value), [len(seen.row)])
+    is_old = ~np.isin(seen_versions, written_versions)
+    _, first_reads = np.unique(seen_versions[is_old], return_index=True)
+    keys, counts = np.unique(seen.key[is_old][first_reads], return_counts=True)
+    return np.isin(np.arange(len(history)), seen.row[is_old & np.isin(seen.key, keys[counts > 1])])

@@ -3,7 +3,8 @@
     r(x) = 7    w(x, 1)    r(x) = 1    r(y) = 9
 
 Only a value that some operation observes can matter. Here nothing writes 7 or 9, so x must have started with
-7, and y with 9. Where every observed value is also written, `_Rank` orders the candidates.
+7, and y with 9. Where every observed value is also written, `_Rank` orders the candidates. If values are
+unique, as in Elle's workloads, one that the log writes is no candidate.
 
 On each key, the chosen value is renamed to the placeholder UNSEEN, which is then the initial value of all:
 `r(x) = UNSEEN ... r(y) = UNSEEN`. Identifiers call a compare-and-set a swap.
@@ -62,7 +63,8 @@ class Registers:
 
     initial: Any = UNSEEN
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: History, *, has_unique_values: bool = False) -> None:
+        self.has_unique_values = has_unique_values
         self._unseen = history.values.code(UNSEEN)
         seen = list_observed(history)
         # An indeterminate swap may not have happened, so it is no evidence for its old value.
@@ -71,7 +73,7 @@ class Registers:
         order = np.lexsort((seen.row, rank))
         _, first_of_key = np.unique(seen.key[order], return_index=True)
         best = order[first_of_key]
-        best = best[rank[best] != _Rank.UNLIKELY]
+        best = best[rank[best] == _Rank.NEVER_WRITTEN if has_unique_values else rank[best] != _Rank.UNLIKELY]
         self.likely: dict[int, int] = dict(
             zip(seen.key[best].tolist(), seen.value[best].tolist(), strict=True)
         )
@@ -86,6 +88,8 @@ class Registers:
         """
         if key in self.forced:
             return [self.forced[key]]
+        if self.has_unique_values:
+            return [self._unseen]
         seen = list_observed(part)
         return list(dict.fromkeys([self._unseen, *seen.value[seen.key == key].tolist()]))
 

@@ -23,11 +23,13 @@ from typing import Final
 
 import numpy as np
 
+from dscheck.common.account import Account
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.isolation.unrecorded_writes import find_repeating_keys, has_lists
 from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecked, undecided_if_violated
 from dscheck.consistency.levels import IMPLICATIONS, Family
 from dscheck.consistency.linearizability.prelude import UNSEEN, conclude, mark_inferred
@@ -36,9 +38,9 @@ from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
 from dscheck.histories.history import (
-    APPEND,
     OK,
     READ,
+    WRITE,
     History,
     renumber_positions,
     select_rows,
@@ -53,6 +55,7 @@ _MAX_ROUNDS: Final = 20
 """The number of checks of the whole history, for each level."""
 _MAX_CHOICES: Final = 500
 """The number of checks of a part, in each round."""
+_UNIQUE_VALUES: Final = Account(assumptions=("a value that the log writes once was not written before it",))
 _GAVE_UP: Final = Reason(
     "it is violated for the likeliest initial values, but too many others are possible", Remedy.INITIAL_VALUE
 )
@@ -82,6 +85,8 @@ def check(
             results[index] = search.decide(result)
             if results[index].verdict is Verdict.VIOLATED:
                 confirmed.append(result.level)
+    if candidates.has_unique_values:
+        return [replace(result, account=result.account + _UNIQUE_VALUES) for result in results]
     return results
 
 
@@ -93,9 +98,23 @@ def propose(interpretation: Interpretation, family: Family) -> Registers | Lists
     if history.micro is None:
         if not get_data_type(interpretation.decisions.datatype).is_register or not can_rename(history):
             return None
-    elif APPEND in history.micro.kinds or interpretation.decisions.datatype == "list-append":
+    elif has_lists(history) or interpretation.decisions.datatype == "list-append":
         return None if family is Family.OBJECTS else Lists(history)
-    return Registers(history)
+    return Registers(history, has_unique_values=_has_unique_values(interpretation))
+
+
+def _has_unique_values(interpretation: Interpretation) -> bool:
+    """Elle's transactions never write a value twice. Other logs may, even if a short one does not show it."""
+    history = interpretation.history
+    if (
+        history.micro is None
+        or not history.is_from_jepsen
+        or interpretation.decisions.datatype != "rw-register"
+    ):
+        return False
+    is_write = history.micro.kind != READ
+    writes_values = ((history.micro.kind == WRITE) & (history.micro.value != NIL))[is_write].all()
+    return bool(writes_values) and not len(find_repeating_keys(history))
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,6 +81,17 @@ def score_jepsen_edn(head: bytes, path: Path) -> int:
     return 95 if re.search(rb":type\s+:(invoke|ok|info|fail)", start) else 20
 
 
+ELLE_TRANSACTION: Final = re.compile(rb"^[ \t>]*+T\d++ = (?:#[\w.]++)?\{", re.MULTILINE)
+"""The beginning of a transaction in a cycle that Elle prints, perhaps in a quotation."""
+
+
+def score_jepsen_cycles(head: bytes, path: Path) -> int:
+    """A log of Jepsen may have cycles too, after the events that are its history."""
+    if not ELLE_TRANSACTION.search(head) or score_jepsen_edn(head, path) or score_jepsen_log(head, path):
+        return 0
+    return 0 if re.search(rb":type\s++:invoke", head) else 95
+
+
 def score_jepsen_json(head: bytes, path: Path) -> int:
     for name in scan_fields(path):
         if name.operation > 1 or name.text in NATIVE_FIELDS:

@@ -57,6 +57,7 @@ _OWN_SYNTAX: Final = (
     detection.score_limo,
     detection.score_polylin,
     detection.score_lincheck,
+    detection.score_jepsen_cycles,
 )
 """These recognise the text formats whose lines must reach their readers unchanged."""
 _JSON_START: Final = re.compile(rb'\s*+(\[\s*+)?+\{\s*+["}]')

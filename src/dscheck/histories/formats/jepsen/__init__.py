@@ -1,7 +1,8 @@
 """Jepsen's formats: EDN, JSON and text logs. Elle, Knossos and Maelstrom use them too.
 
 edn, json, log   each read one syntax, which the engine parses
-reading          applies Jepsen's conventions, for all three
+cycles           reads the cycles that Elle prints
+reading          applies Jepsen's conventions, for all of them
 final_marks      finds the marks of final reads
 extra_fields     the further fields that some workloads have
 draining         expands the drain of a queue into dequeues

@@ -75,16 +75,16 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Seq
 
 def _read(path: Path, shape: str, format: str, parts: Sequence[Path], parse: Parse) -> History:
     columns = _with_final_marks(parse(path, shape, jepsen=True), path, parts)
-    history = _build(columns, path, format)
+    history = build_jepsen_history(columns, path, format)
     # The engine has dropped the arguments of the reads, which then are the only record of some keys.
     if may_have_keyed_triples(history) and not (has_own_functions.get() or columns["drained"]):
         columns = _with_final_marks(parse(path, shape, jepsen=True, keeps_arguments=True), path, parts)
-        if has_keyed_triples(with_arguments := _build(columns, path, format)):
+        if has_keyed_triples(with_arguments := build_jepsen_history(columns, path, format)):
             return with_arguments
     return history
 
 
-def _build(columns: Columns, path: Path, format: str) -> History:
+def build_jepsen_history(columns: Columns, path: Path, format: str) -> History:
     values = extract_values(columns)
     skipped_fields, *counts = columns["skipped"]
     unused = [name for name in skipped_fields if not extra_fields.is_used(name, columns["functions"])]
