@@ -65,6 +65,31 @@ def test_offsets_in_place_of_the_steps_of_a_batch_are_a_doubt() -> None:
     assert "unchecked-results:send" in name_doubts(result)
 
 
+def test_a_committed_offset_in_a_map_is_not_taken_for_a_partition() -> None:
+    def check(committed: Any) -> Verdict:
+        calls = [
+            ("send", "a", 0),
+            ("send", "b", 1),
+            ("poll", None, [[0, "a"], [1, "b"]]),
+            ("commit", 2, None),
+        ]
+        calls += [("committed", None, 2), ("committed", None, committed)]
+        fields = ({"process": 0, "key": "k", "f": f, "argument": a, "result": r} for f, a, r in calls)
+        return verify(fields, consistency=["durable-acks"]).verdict
+
+    assert [check(2), check(0), check({"offset": 0})] == [Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED]
+
+
+@pytest.mark.parametrize(("model", "right", "wrong"), [("counter", 3, 1), ("set", [1, 2], [1])])
+def test_the_value_of_any_type_is_unwrapped(model: str, right: Any, wrong: Any) -> None:
+    def check(value: Any) -> Verdict:
+        return verify(
+            [(0, "add", 1), (0, "add", 2), (0, "read", None, {"value": value})], model=model
+        ).verdict
+
+    assert (check(right), check(wrong)) == (Verdict.HOLDS, Verdict.VIOLATED)
+
+
 def list_calls(wrap: Wrap, reads: tuple[int, int], *, is_transactional: bool = False) -> list[Any]:
     calls = [("w", 5), ("r", wrap(reads[0])), ("w", 6), ("r", wrap(reads[1]))]
     if is_transactional:
@@ -112,3 +137,7 @@ def test_maps_that_were_written_stay_maps() -> None:
     calls = [(0, "write", {"value": 1, "tag": "a"}), (0, "read", None, {"value": 1, "tag": "a"})]
     assert "its field value" not in str(result := verify(calls))
     assert result.verdict is Verdict.HOLDS
+
+
+def test_generated_ids_keep_all_their_fields() -> None:
+    assert verify([(node, "generate", None, {"value": 1, "node": node}) for node in "ab"], model="unique-ids")

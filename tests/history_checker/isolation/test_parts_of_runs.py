@@ -129,6 +129,7 @@ def test_a_cycle_without_an_anomaly_of_its_own_does_not_pass(tmp_path: Path) -> 
         (SKEW[1].replace("8]", "8] ..."), "line 4: a part of the transaction is left out"),
         (SKEW[1][:-1], "line 4: the transaction has no closing brace"),
         (SKEW[1].replace(":append", ":apend"), "line 4"),
+        ("{:type :ok, :process 5, :f :read, :value 3, :index 2}", "calls other than completed transactions"),
     ],
 )
 def test_a_damaged_cycle_is_refused(tmp_path: Path, second: str, message: str) -> None:

@@ -95,6 +95,8 @@ class GroupOffsets:
         offsets = parse_offsets(self._history.values, self._name_partition(self._keys[row]), code)
         if offsets and "" in offsets and "" not in self._partitions:  # the call names no partition
             offsets = dict.fromkeys(self._partitions, offsets[""]) if len(self._partitions) == 1 else None
+        if offsets and "offset" in map(str.lower, offsets.keys() - self._partitions):  # a field, no partition
+            offsets = None
         if offsets is None:
             self.unreadable.append(row)
         return offsets

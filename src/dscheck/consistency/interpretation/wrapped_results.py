@@ -15,50 +15,65 @@ import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.consistency.groups import Rows
-from dscheck.histories.accesses import list_accesses, mark_calls
+from dscheck.histories.accesses import mark_calls
 from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.history import OK, READ, History
-from dscheck.histories.values import ATOM, COMPOUND, MAP, Codes
-from dscheck.specifications.functions import ResultKind
+from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL, Codes, Values
+from dscheck.specifications.functions import Effect, Function, ResultKind
 
 _FIELD: Final = "value"
+_VALUES: Final = (ResultKind.VALUE, ResultKind.VALUE_OR_NIL)
+_GUESS: Final = Guess("result of a read", f"its field {_FIELD}")
 
 
 def unwrap_reads(history: History) -> History:
-    values = history.values
-    if MAP not in values.kinds or (accesses := list_accesses(history)) is None:
+    values, micro, is_ok = history.values, history.micro, history.outcome == OK
+    if MAP not in values.kinds or isinstance(history.metadata.initial, dict):
         return history
-    if not len(accesses.read) or not _mark_maps(history, accesses.read).all():
+    if micro is None:
+        column, written = history.result, history.argument
+        is_read = is_ok & mark_calls(history, _returns_stored_value)
+    else:
+        column, written = micro.value, micro.value[micro.kind != READ]
+        is_read = (micro.kind == READ) & is_ok[micro.owners()]
+    others = _list_other_fields(values, column[is_read & (column != NIL)])
+    if others is None or _has_maps(values, written):
         return history
-    if _mark_maps(history, accesses.written).any() or isinstance(history.metadata.initial, dict):
-        return history
-    results = [values.value(code) for code in np.unique(accesses.read).tolist()]
+    column = np.where(is_read, values.select_field(column, _FIELD), column)
+    if micro is None:
+        history = replace(history, result=column)
+    else:
+        history = replace(history, micro=replace(micro, value=column))
+    unused = name_omission("field", others, "in the results of reads", remedy="remove them in a mapping")
+    return with_account(history, guesses=[_GUESS], left_out=[unused])
+
+
+def _returns_stored_value(function: Function) -> bool:
+    """A new value, such as a generated id, may consist of all its fields."""
+    return function.result in _VALUES and (function.is_read_only or function.effect is Effect.REMOVE)
+
+
+def _list_other_fields(values: Values, codes: Codes) -> list[str] | None:
+    """Return the fields beside the value in these results; None unless they are all alike and wrap one."""
+    if not len(codes) or not _mark_maps(values, codes).all():
+        return None
+    results = list(map(values.value, np.unique(codes).tolist()))
     names = results[0].keys()
     if _FIELD not in names or any(result.keys() != names for result in results):
-        return history
+        return None
     others = [name for name in names if name != _FIELD]
-    if any(isinstance(result[name], bool) for result in results for name in others):
-        return history
-    unused = name_omission(
-        "field", map(str, others), "in the results of reads", remedy="remove them in a mapping"
-    )
-    return with_account(
-        _unwrap(history), guesses=[Guess("result of a read", "its field value")], left_out=[unused]
-    )
+    has_flag = any(isinstance(result[name], bool) for result in results for name in others)
+    return None if has_flag else list(map(str, others))
 
 
-def _mark_maps(history: History, codes: Codes) -> Rows:
+def _has_maps(values: Values, codes: Codes) -> bool:
+    """Whether one of these values is a map, or a list with one, as the argument of a `cas` may be."""
+    distinct = np.unique(codes).tolist()
+    items = [item for code in distinct for item in values.list_items(code)]
+    return bool(_mark_maps(values, np.array([*distinct, *items], np.int64)).any())
+
+
+def _mark_maps(values: Values, codes: Codes) -> Rows:
     is_map = (codes >= COMPOUND) & (codes < ATOM)
-    is_map[is_map] = np.array(history.values.kinds)[codes[is_map] - COMPOUND] == MAP
+    is_map[is_map] = np.array(values.kinds)[codes[is_map] - COMPOUND] == MAP
     return is_map
-
-
-def _unwrap(history: History) -> History:
-    is_ok, select = history.outcome == OK, history.values.select_field
-    if (micro := history.micro) is not None:
-        is_read = (micro.kind == READ) & is_ok[micro.owners()]
-        return replace(
-            history, micro=replace(micro, value=np.where(is_read, select(micro.value, _FIELD), micro.value))
-        )
-    is_read = is_ok & mark_calls(history, lambda function: function.result is ResultKind.VALUE_OR_NIL)
-    return replace(history, result=np.where(is_read, select(history.result, _FIELD), history.result))

@@ -23,7 +23,7 @@ import numpy as np
 
 from dscheck.common.account import Omission
 from dscheck.histories.accounting import with_account
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.formats.detection import ELLE_TRANSACTION
 from dscheck.histories.formats.engine_columns import Columns, as_history_errors, create_reader
 from dscheck.histories.formats.jepsen.reading import build_jepsen_history
@@ -66,12 +66,18 @@ def read(path: Path) -> History:
     columns = _parse(path, transactions)
     history = build_jepsen_history(columns, path, NAME)
     if history.micro is None or history.ordered_in_time or len(history) != len(transactions):
-        raise HistoryError("the cycle is not one of completed transactions", fix="check the whole history")
+        raise _refuse_other_calls()
     if any(transaction.index is None for transaction in transactions):
         # The order within a process is unknown, so each transaction gets a process of its own.
         history = replace(history, process=np.arange(len(history), dtype=np.int64))
     history = replace(history, hints={**history.hints, "partial": True, EXCERPT: True})
     return with_account(history, left_out=[_REST_OF_RUN])
+
+
+def _refuse_other_calls() -> HistoryError:
+    return HistoryError(
+        "the cycle has calls other than completed transactions", fix="check the whole history"
+    )
 
 
 def _iter_transactions(text: bytes) -> Iterator[_Transaction]:
@@ -110,6 +116,8 @@ def _parse(path: Path, transactions: list[_Transaction]) -> Columns:
             reader.feed(b"".join(transaction.text + b"\n" for transaction in transactions))
             columns = reader.finish()
     except HistoryError as error:
+        if error.kind is ErrorKind.NO_INVOCATION:
+            raise _refuse_other_calls() from None
         error.line = error.line and int(lines[min(error.line, len(transactions))])
         raise
     return {**columns, "line": lines[np.frombuffer(columns["line"], np.int64)].data}
