@@ -162,7 +162,7 @@ def test_objects_agree_with_brute_force(name: str, level: str) -> None:
 
 
 def with_known_initial(operations: Sequence[Op], initial: dict[str, Any], *, is_list: bool) -> History | None:
-    """Return an equivalent history in which all keys start alike; None if a list lacks its prefix."""
+    """Return an equivalent history in which all keys start alike; None if a list cannot have this prefix."""
 
     def convert(kind: str, key: str, value: Any) -> Any:
         if not is_list:
@@ -171,6 +171,9 @@ def with_known_initial(operations: Sequence[Op], initial: dict[str, Any], *, is_
 
     reads = [step for one in operations if one.outcome == "ok" for step in one.micro if step[0] == "r"]
     if is_list and any(value[: len(initial[key])] != initial[key] for _, key, value in reads):
+        return None
+    appends = [step for one in operations for step in one.micro if step[0] == "append"]
+    if any(element in initial[key] for _, key, element in appends):
         return None
     converted = [
         one._replace(micro=tuple((*step[:2], convert(*step)) for step in one.micro)) for one in operations

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable
+from itertools import count
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -198,3 +199,52 @@ def test_earlier_elements_change_no_verdict(tmp_path: Path) -> None:
             assert (verdict is Verdict.VIOLATED) == (level not in holding), (level, lines)
             seen.add(verdict)
     assert seen >= {Verdict.HOLDS, Verdict.VIOLATED}
+
+
+def simulate_run(rng: Random, write: str) -> list[tuple[tuple[float, float, float], str]]:
+    """Return the events of a strictly serializable run, each after its time and its call's begin and end."""
+    calls = []
+    for process in range(3):
+        end = 0.0
+        for _ in range(12):
+            begin = end + 1 + rng.random()
+            end = begin + rng.choice([1, 1, 4, 9])
+            calls.append((rng.uniform(begin, end), process, begin, end))
+    events, state, numbers, key_count = [], dict[int, Any](), count(1), rng.choice([2, 5])
+    for _, process, begin, end in sorted(calls):
+        after, steps = dict(state), []
+        for key in rng.choices(range(key_count), k=rng.randint(1, 3)):
+            if rng.random() < 0.5:
+                steps.append(("r", key, after.get(key)))
+            else:
+                steps.append((write, key, value := next(numbers)))
+                after[key] = (*after.get(key, ()), value) if write == "append" else value
+        outcome = "ok" if rng.random() < 0.9 else "fail"
+        state = after if outcome == "ok" else state
+        for time, kind in ((begin, "invoke"), (end, outcome)):
+            events.append(((time, begin, end), event(kind, process, format_edn(tuple(steps)))))
+    return sorted(events)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("write", ["append", "w"])
+@pytest.mark.parametrize("cut", range(3), ids=["by event", "by begin", "by end"])
+def test_a_window_of_a_correct_run_is_never_violated(tmp_path: Path, write: str, cut: int) -> None:
+    rng, seen = Random(cut), set[Verdict]()
+    for _ in range(scale_count(80)):
+        lines = [line for times, line in simulate_run(rng, write) if 15 < times[cut] < 45]
+        result = verify(save(tmp_path, "...", *lines), consistency=["strict-serializable", "read-committed"])
+        assert result.verdict is not Verdict.VIOLATED, (str(result), lines)
+        seen.add(result.verdict)
+    assert Verdict.HOLDS in seen
+
+
+def test_an_earlier_write_may_be_overwritten_in_part_before_the_excerpt(tmp_path: Path) -> None:
+    reads = [call(1, "[[:r 1 6] [:r 2 7]]")] * 3
+    path = save(tmp_path, event("ok", 0, "[[:w 1 5] [:w 2 7]]"), *reads)
+    assert verify(path, consistency=["serializable"]).verdict is Verdict.UNDECIDED
+
+
+def test_an_appended_element_that_is_also_initial_is_explained(tmp_path: Path) -> None:
+    path = save(tmp_path, call(0, "[[:append 1 5] [:append 1 6]]"), call(1, "[[:r 1 [5 6]]]"))
+    assert "has 5 only from the start" in str(verify(path, initial=[5]))

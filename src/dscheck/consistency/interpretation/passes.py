@@ -78,6 +78,8 @@ class Decisions:
     """The data type that the user or the workload names."""
     initial: Any = None
     """The user's initial value for all keys; UNKNOWN_INITIAL if it may be any; None if none was given."""
+    may_start_as_written: bool = False
+    """Whether an unknown initial value may be one that the history writes, even if values are unique."""
     all_arguments: bool = False
     """For recorded calls of Python methods: whether options such as `ttl=5` stay part of the argument."""
     keeps_acknowledgements: bool = False

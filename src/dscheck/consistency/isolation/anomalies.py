@@ -172,8 +172,13 @@ def _explain_finding(history: History, explainer: EdgeExplainer, finding: Direct
         takewhile(lambda value: value != element, iter_writes(history.operation(other_row), key))
     )
     if kind == "lost":
-        missing = next(value for value in earlier_appends if value not in read)
-        return f"{prefix}, which lacks {format_value(missing)}, although {writer} appended it before {value}."
+        missing = [format_value(earlier) for earlier in earlier_appends if earlier not in read]
+        lack = (
+            f"lacks {missing[0]}"
+            if missing
+            else f"has {format_value(earlier_appends[0])} only from the start"
+        )
+        return f"{prefix}, which {lack}, although {writer} appended it before {value}."
     # The order is incompatible: with another read, or else with the order of one transaction's appends. In
     # the first case the other transaction is a reader, although its name is in `writer`.
     for other_read in iter_external_reads(history.operation(other_row), key):

@@ -57,8 +57,6 @@ def remove_transactions(rows: npt.NDArray[np.bool_], history: History) -> Histor
     emptied = replace(
         history, outcome=np.where(rows, np.uint8(FAIL), history.outcome), micro=micro.select(~is_removed)
     )
-    if not removed:
-        return emptied
     filtered = _filter_lists(
         emptied, lambda key, element: element in kept[key] or element not in removed[key]
     )

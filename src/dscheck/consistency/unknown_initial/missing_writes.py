@@ -63,24 +63,24 @@ def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation
     else:
         in_margins = margins.early | _mark_new_results(history, margins.late)
     variants = []
-    has_unique_values = candidates is not None and candidates.has_unique_values
-    if has_unique_values:
+    if candidates is not None and candidates.has_unique_values:
         variants.append(interpretation.change(keep_recorded_writes))
         if history.metadata.is_partial:  # writes may be missing anywhere, and not only in the margins
             return variants
+    # In the other variants, the initial values include the effects of some early calls.
+    lenient = interpretation.decide(may_start_as_written=True)
     if not isinstance(candidates, Lists):
         affected = in_margins if candidates is None else in_margins | _mark_reads_of_old_versions(history)
-        if not affected.any():
+        if not (affected.any() or variants):
             return [interpretation]
-        variants.append(interpretation.change(partial(forget_outcomes, affected)))
+        variants.append(lenient.change(partial(forget_outcomes, affected)))
     levels = [resolve(name)[0] for name in interpretation.decisions.levels]
     default = "strict-serializable" if interpretation.decisions.is_transactional else "linearizable"
     atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
     if atomic and history.ordered_in_time:
-        variant = interpretation.change(partial(forget_outcomes, in_margins)).decide(levels=atomic)
-        if has_unique_values:  # a failed write would still keep its value out of the initial state
-            absorbed = margins.early if isinstance(candidates, Lists) else margins.ended
-            variants.append(variant.change(partial(remove_transactions, absorbed)))
+        variant = lenient.change(partial(forget_outcomes, in_margins)).decide(levels=atomic)
+        if isinstance(candidates, Lists):
+            variants.append(variant.change(partial(remove_transactions, margins.first)))
         else:
             variants.append(variant.without(margins.ended))
     return variants
@@ -99,6 +99,8 @@ class _Margins(NamedTuple):
 
     early: Rows
     """The calls that may begin before a missing call from before the log has taken effect."""
+    first: Rows
+    """The early calls, and any that begin as the margin ends. Those may have begun before an excerpt."""
     ended: Rows
     """The early calls that end before any call that is not early begins."""
     late: Rows
@@ -115,7 +117,7 @@ def _mark_margins(history: History) -> _Margins:
     has_returned = history.returned != NEVER
     if not (history.ordered_in_time and has_returned.any()):
         none = np.zeros(len(history), np.bool_)
-        return _Margins(none, none, none)
+        return _Margins(none, none, none, none)
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None:
         starts, ends = history.invoked, history.returned
@@ -124,10 +126,11 @@ def _mark_margins(history: History) -> _Margins:
     first_starts = reduce_groups(np.minimum, starts, process, at=process)
     last_ends = reduce_groups(np.maximum, ends, process, at=process)
     # The end of the log is symmetric to its beginning.
-    early = starts < min(starts.min() + longest, first_starts.max())
+    margin_end = min(starts.min() + longest, first_starts.max())
+    early = starts < margin_end
     late = ends > max(ends.max() - longest, last_ends.min())
     ended = early & (history.returned < history.invoked[~early].min())
-    return _Margins(early, ended, late)
+    return _Margins(early, starts <= margin_end, ended, late)
 
 
 def _mark_new_results(history: History, late: Rows) -> Rows:

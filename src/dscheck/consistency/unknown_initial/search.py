@@ -105,12 +105,9 @@ def propose(interpretation: Interpretation, family: Family) -> Registers | Lists
 
 def _has_unique_values(interpretation: Interpretation) -> bool:
     """Elle's transactions never write a value twice. Other logs may, even if a short one does not show it."""
-    history = interpretation.history
-    if (
-        history.micro is None
-        or not history.is_from_jepsen
-        or interpretation.decisions.datatype != "rw-register"
-    ):
+    history, decisions = interpretation.history, interpretation.decisions
+    is_from_elle = history.is_from_jepsen and decisions.datatype == "rw-register"
+    if history.micro is None or not is_from_elle or decisions.may_start_as_written:
         return False
     is_write = history.micro.kind != READ
     writes_values = ((history.micro.kind == WRITE) & (history.micro.value != NIL))[is_write].all()
