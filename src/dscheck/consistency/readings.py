@@ -156,6 +156,8 @@ def _leaves_out_operations(other: History, history: History) -> bool:
     """Return whether a reading, which gave `other`, has weakened operations that a witness may rely on."""
     if not np.array_equal(other.key, history.key):
         return False
+    if other.metadata.is_partial != history.metadata.is_partial:
+        return True
     if other.micro and history.micro and not np.array_equal(other.micro.value, history.micro.value):
         return True
     has_same_outcomes = np.array_equal(other.outcome, history.outcome)

@@ -65,6 +65,12 @@ def test_the_initial_state_has_nothing_that_the_excerpt_writes(
     assert "was not written before it" in str(result)
 
 
+@pytest.mark.parametrize("levels", [[], ["read-committed"], ["read-committed", "monotonic-reads"]])
+def test_no_earlier_state_explains_incompatible_orders(tmp_path: Path, levels: list[str]) -> None:
+    path = save(tmp_path, "...", call(0, "[[:r 1 [4 5 6]]]"), call(1, "[[:r 1 [4 6]]]"))
+    assert list_anomalies(verify(path, consistency=levels), "read-committed") == ["incompatible order"]
+
+
 def test_a_repeated_element_may_have_been_there_before(tmp_path: Path) -> None:
     appends = [call(0, "[[:append 1 6]]")] * 2
     path = save(tmp_path, "...", call(1, "[[:r 1 [5 6]]]"), *appends, call(1, "[[:r 1 [5 6 6 6]]]"))

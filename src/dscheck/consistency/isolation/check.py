@@ -36,6 +36,7 @@ from dscheck.consistency.definitions.isolation_levels import (
     canonicalize,
 )
 from dscheck.consistency.isolation import bank, initial_elements, mixed_objects, timestamps
+from dscheck.consistency.isolation.anomalies import DIRECT_ANOMALY_NAMES
 from dscheck.consistency.isolation.dependency_graph import REASON_BY_ERROR, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.failed_writes import FailedWrites
@@ -52,7 +53,7 @@ from dscheck.consistency.isolation.transactions import (
     infer_from_appends,
     validate_list_reads,
 )
-from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes
+from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes, mark_partial
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     Anomaly,
@@ -157,12 +158,21 @@ def _check_levels(
     # A partial history lacks some transactions, which may have appended the elements that look wrong.
     violated = [name for name, result in results.items() if result.verdict is Verdict.VIOLATED]
     if is_lists and history.metadata.is_partial and violated:
-        own = replace(keep_recorded_writes(history), hints={**history.hints, "partial": False})
+        own = mark_partial(keep_recorded_writes(history), is_partial=False)
         for result in _check_levels(own, violated, budget.remaining(), are_requested):
-            if result.verdict is not Verdict.VIOLATED:
-                result = undecided_if_violated(results[result.level], MISSING_PARTS_REASON)
-            results[result.level] = result
+            is_confirmed = result.verdict is Verdict.VIOLATED
+            results[result.level] = (
+                result if is_confirmed else _keep_incompatible_orders(results[result.level])
+            )
     return [results.get(name) or mark_unchecked(name, abort_reason) for name in requested]
+
+
+def _keep_incompatible_orders(result: LevelResult) -> LevelResult:
+    """Keep only the reads that disagree on the order of elements, which no missing transaction explains."""
+    name, _ = DIRECT_ANOMALY_NAMES["incompatible"]
+    if certain := tuple(anomaly for anomaly in result.anomalies if anomaly.name == name):
+        return replace(result, anomalies=certain)
+    return undecided_if_violated(result, MISSING_PARTS_REASON)
 
 
 def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: bool) -> list[str]:

@@ -47,6 +47,10 @@ def keep_recorded_writes(history: History) -> History:
     return _without_reads(history, is_unexplained | np.isin(micro.key, find_repeating_keys(history)))
 
 
+def mark_partial(history: History, *, is_partial: bool = True) -> History:
+    return replace(history, hints={**history.hints, "partial": is_partial})
+
+
 def remove_transactions(rows: npt.NDArray[np.bool_], history: History) -> History:
     """Empty these transactions, and remove their elements from the lists that others read."""
     micro = _get_micro(history)

@@ -25,7 +25,11 @@ import numpy as np
 
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes, remove_transactions
+from dscheck.consistency.isolation.unrecorded_writes import (
+    keep_recorded_writes,
+    mark_partial,
+    remove_transactions,
+)
 from dscheck.consistency.levels import Family, resolve
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.unknown_initial.lists import Lists
@@ -42,12 +46,13 @@ _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation]:
     """Return the variants of the history in which a violation cannot be due to a missing write.
 
-    A violation stands if any variant has it. There are up to three:
+    A violation stands if any variant has it. There are three kinds:
 
-    1. If values are unique: the reads show only what the log writes.
-    2. Except for lists, where the first variant has all that this one would: the calls that a missing write
-       may affect get unknown outcomes. These are the early calls, the late calls with a new result, and the
-       reads of several versions from before the log.
+    1. If values are unique: the reads show only what the log writes. Lists are also checked as a partial
+       history, which keeps the reads that disagree on the order of other elements.
+    2. Except for lists, where the first kind covers it: the calls that a missing write may affect get unknown
+       outcomes. These are the early calls, the late calls with a new result, and the reads of several
+       versions from before the log.
     3. For the `_ATOMIC_LEVELS` only. There, no read after the early margin may return an old version, so the
        reads of such versions keep their results. Also, the early calls that have ended are left out. With
        an unknown outcome they could take effect at any later time, and so hide a violation. Their real
@@ -62,9 +67,13 @@ def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation
         in_margins = margins.early | margins.late
     else:
         in_margins = margins.early | _mark_new_results(history, margins.late)
+    levels = dict(map(resolve, interpretation.decisions.levels))
+    isolation = tuple(level for level, family in levels.items() if family is Family.TRANSACTIONS)
     variants = []
     if candidates is not None and candidates.has_unique_values:
         variants.append(interpretation.change(keep_recorded_writes))
+        if isinstance(candidates, Lists) and (isolation or not levels):
+            variants.append(interpretation.change(mark_partial).decide(levels=isolation))
         if history.metadata.is_partial:  # writes may be missing anywhere, and not only in the margins
             return variants
     # In the other variants, the initial values include the effects of some early calls.
@@ -74,7 +83,6 @@ def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation
         if not (affected.any() or variants):
             return [interpretation]
         variants.append(lenient.change(partial(forget_outcomes, affected)))
-    levels = [resolve(name)[0] for name in interpretation.decisions.levels]
     default = "strict-serializable" if interpretation.decisions.is_transactional else "linearizable"
     atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
     if atomic and history.ordered_in_time:
