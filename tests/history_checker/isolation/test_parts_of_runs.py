@@ -175,8 +175,8 @@ def test_a_part_is_violated_only_if_the_run_is(
         operations = list(map(history.operation, range(len(history))))
         if form == "cycle":
             kept = rng.sample(operations, max(2, len(operations) - rng.randrange(3)))
-            events = (event(one.outcome, one.process, format_edn(one.micro), one.invoked) for one in kept)
-            lines = print_cycle(*events)
+            ends = (event(one.outcome, one.process, format_edn(one.micro), one.invoked) for one in kept)
+            lines = print_cycle(*ends)
         else:
             events = list_events(operations[rng.randrange(2) :])
             lines = ["...", *(event(kind, one.process, format_edn(one.micro)) for _, kind, one in events)]

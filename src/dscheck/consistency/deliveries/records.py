@@ -88,7 +88,8 @@ def mark_log_operations(history: History) -> npt.NDArray[np.bool_]:
 
 def mark_step_lists(history: History, codes: Codes, among: npt.NDArray[np.bool_]) -> npt.NDArray[np.bool_]:
     """Return a mask of the rows `among` these whose entry in the column `codes` is a list of steps."""
-    marked, parser = among & (codes >= COMPOUND) & (codes < ATOM), _Parser(history.values)
+    marked: npt.NDArray[np.bool_] = among & (codes >= COMPOUND) & (codes < ATOM)
+    parser = _Parser(history.values)
     marked[marked] = [bool(parser.list_steps(code)) for code in codes[marked].tolist()]
     return marked
 

@@ -74,6 +74,6 @@ def _has_maps(values: Values, codes: Codes) -> bool:
 
 
 def _mark_maps(values: Values, codes: Codes) -> Rows:
-    is_map = (codes >= COMPOUND) & (codes < ATOM)
+    is_map: Rows = (codes >= COMPOUND) & (codes < ATOM)
     is_map[is_map] = np.array(values.kinds)[codes[is_map] - COMPOUND] == MAP
     return is_map

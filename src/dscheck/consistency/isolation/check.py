@@ -21,6 +21,7 @@ from math import inf
 from typing import Final
 
 from dscheck import _engine
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import format_option
@@ -67,6 +68,7 @@ from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import APPEND, DELETE, History
 from dscheck.histories.values import LIST
 
+_UNIQUE_ELEMENTS: Final = Account(assumptions=("no missing transaction appended what a recorded one does",))
 _DEFAULT_SEARCH_SECONDS: Final = 60.0
 """The work for each level if some reads have several possible writers and no time limit is set."""
 
@@ -160,10 +162,10 @@ def _check_levels(
     if is_lists and history.metadata.is_partial and violated:
         own = mark_partial(keep_recorded_writes(history), is_partial=False)
         for result in _check_levels(own, violated, budget.remaining(), are_requested):
-            is_confirmed = result.verdict is Verdict.VIOLATED
-            results[result.level] = (
-                result if is_confirmed else _keep_incompatible_orders(results[result.level])
-            )
+            if result.verdict is Verdict.VIOLATED:
+                results[result.level] = replace(result, account=result.account + _UNIQUE_ELEMENTS)
+            else:
+                results[result.level] = _keep_incompatible_orders(results[result.level])
     return [results.get(name) or mark_unchecked(name, abort_reason) for name in requested]
 
 

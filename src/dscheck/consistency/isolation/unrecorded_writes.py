@@ -1,7 +1,7 @@
 """Remove from the reads of transactions what a history's missing transactions may have written.
 
     recorded    append(x, 3)    r(x) = [1, 2, 3, 4]    w(y, 6)    r(y) = 5
-    checked     append(x, 3)    r(x) = [3]             w(y, 6)
+    checked     append(x, 3)    r(x) = [3]             w(y, 6)    (no read)
 
 If a run satisfies a level, so does any subset of its transactions, once the reads show only the writes of
 that subset. So a violation that remains is one of the run, whatever is missing. This needs unique values: a

@@ -69,7 +69,7 @@ def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation
         in_margins = margins.early | _mark_new_results(history, margins.late)
     levels = dict(map(resolve, interpretation.decisions.levels))
     isolation = tuple(level for level, family in levels.items() if family is Family.TRANSACTIONS)
-    variants = []
+    variants: list[Interpretation] = []
     if candidates is not None and candidates.has_unique_values:
         variants.append(interpretation.change(keep_recorded_writes))
         if isinstance(candidates, Lists) and (isolation or not levels):
