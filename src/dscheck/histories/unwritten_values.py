@@ -102,15 +102,22 @@ def suspect_wrappers(history: History) -> Alternative | None:
     "1" for 1, whose witness points out the types.
     """
     accesses = list_accesses(history)
-    if accesses is None or np.isin(accesses.read, accesses.written).any():
+    if accesses is None or np.isin(accesses.read, accesses.written).any() or has_mixed_reads(history):
         return None
     decode = history.values.value
     results = [decode(code) for code in np.unique(accesses.read)[:_SAMPLE_RESULTS].tolist()]
     written = [decode(code) for code in np.unique(accesses.written).tolist()]
-    if not set(map(str, written)).isdisjoint(map(str, results)):
+    if not set(map(str, iter_scalars(written))).isdisjoint(map(str, results)):
         return None
     cause = _describe_wrappers(results, written)
     return _on_keys(cause, accesses.keys) if cause else None
+
+
+def has_mixed_reads(history: History) -> bool:
+    """Whether the reads return values of several types, which a wrapper around each would not."""
+    accesses = list_accesses(history)
+    codes = [] if accesses is None else np.unique(accesses.read).tolist()
+    return len({type(history.values.value(code)) for code in codes}) > 1
 
 
 def _describe_wrappers(results: list[Any], written: list[Any]) -> str:

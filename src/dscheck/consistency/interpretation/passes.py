@@ -95,6 +95,8 @@ class Decisions:
     """None for transactions."""
     is_transactional: bool = False
     """Whether isolation levels apply."""
+    has_plain_reads: bool = False
+    """Whether reads are known to return values without a wrapper, which one partition may not show."""
     is_guessed: bool = False
     """Whether neither the user nor the input names the data type."""
     account: Account = field(default_factory=Account)
@@ -164,9 +166,8 @@ class Interpretation:
         `simulate`, whose histories have an account of their calls.
         """
         decisions = self.decisions
-        return not (
-            is_own(decisions.specification) or decisions.is_versioned or self.source.account.exercised
-        )
+        is_declared = is_own(decisions.specification) or decisions.is_versioned
+        return not (is_declared or decisions.has_plain_reads or self.source.account.exercised)
 
     def decide(self, **decisions: object) -> Interpretation:
         return replace(self, decisions=replace(self.decisions, **decisions))  # type: ignore[arg-type]

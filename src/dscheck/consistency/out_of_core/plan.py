@@ -33,6 +33,7 @@ from dscheck.histories.formats.jepsen.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
 from dscheck.histories.keyed_triples import may_have_keyed_triples
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
+from dscheck.histories.unwritten_values import has_mixed_reads
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import by_name, is_own
 from dscheck.specifications.specification import Specification
@@ -95,7 +96,7 @@ class PartitionPlan:
             replace(
                 partitioned.metadata, hints={**interpretation.recorded.hints, "elsewhere": other_results}
             ),
-            interpretation.decisions,
+            replace(interpretation.decisions, has_plain_reads=has_mixed_reads(interpretation.source)),
             model,
             partitioned.has_ties,
             may_cut=not is_own(model) and not any(call.extras for call in calls) and effects <= {Effect.NONE},
