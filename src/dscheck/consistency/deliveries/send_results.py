@@ -26,6 +26,7 @@ from dscheck.histories.values import COMPOUND, NIL, Codes
 from dscheck.specifications.equality import same
 
 _DIGITS: Final = re.compile(r"-1|0|[1-9][0-9]{0,17}")
+_EMPTY: Final[tuple[object, ...]] = ((), {}, "")
 _PLACE_FIELDS: Final = ("topic", "partition")
 """Offsets are comparable only if these fields are equal."""
 _REMEDY: Final = "record the offset as an integer, with the partition as the key, or null if there is none"
@@ -50,7 +51,7 @@ def interpret_send_results(history: History) -> tuple[History, Codes]:
         result[row] = NIL if offset is None else history.values.code(offset)
         if offset is not None:
             guesses = guesses or [Guess(f"result {_format(reply)} of send", f"the offset {offset}")]
-        elif reply is False or not (is_acknowledgement(reply) or same(reply, sent)):
+        elif reply is False or not (is_acknowledgement(reply) or reply in _EMPTY or same(reply, sent)):
             unread[function].append(reply)
     doubts = (
         Omission(
