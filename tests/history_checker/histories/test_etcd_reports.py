@@ -162,7 +162,8 @@ def run_randomly(etcd: Etcd, random: Random, *, loses_replies: bool) -> None:
 def test_correct_runs_hold_and_no_changed_revision_does(etcd, tmp_path, seed):
     random = Random(seed)
     run_randomly(etcd, random, loses_replies=seed % 2 == 1)
-    assert verify(etcd.write(tmp_path)).verdict is Verdict.HOLDS
+    accepted = ["never-succeeded:txn"] if seed % 2 == 1 else []  # all of the few may lose their replies
+    assert verify(etcd.write(tmp_path), accept=accepted).verdict is Verdict.HOLDS
     if seed % 2 == 0:
         random.choice(etcd.operations)["Output"]["Revision"] += random.choice([-1, 1])
         assert verify(etcd.write(tmp_path)).verdict is Verdict.VIOLATED
