@@ -47,7 +47,6 @@ from dscheck.histories.absent_words import guess_absent_words
 from dscheck.histories.alternatives import Change, with_alternatives
 from dscheck.histories.capture.options import mark_affected
 from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
-from dscheck.histories.unwritten_values import suspect_wrappers
 from dscheck.histories.values import COMPOUND, NIL
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.functions import ResultKind
@@ -55,7 +54,9 @@ from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 if TYPE_CHECKING:
     from dscheck.consistency.unknown_initial import missing_writes
+    from dscheck.histories import unwritten_values
 else:
+    unwritten_values = LazyModule("dscheck.histories.unwritten_values")
     missing_writes = LazyModule("dscheck.consistency.unknown_initial.missing_writes")
 
 _OPTIONS: Final = "unused-options"
@@ -116,7 +117,9 @@ def _iter_word_readings(interpretation: Interpretation) -> Iterator[AlternativeR
 def _suspect_wrappers(interpretation: Interpretation) -> Interpretation:
     """Add the alternative that reads return the written values in another form, for `_iter_key_readings`."""
     recorded = interpretation.recorded
-    guess = suspect_wrappers(interpretation.history) if interpretation.may_misread_results else None
+    if not interpretation.may_misread_results:
+        return interpretation
+    guess = unwritten_values.suspect_wrappers(interpretation.history)
     if guess is None or any(guess.name == known.name for known in recorded.alternatives):
         return interpretation
     return replace(interpretation, recorded=with_alternatives(recorded, guess))

@@ -44,12 +44,11 @@ from dscheck.consistency.interpretation.locks import (
     has_owner_arguments,
 )
 from dscheck.consistency.interpretation.shapes import check_shapes
-from dscheck.consistency.interpretation.wrapped_results import unwrap_reads
 from dscheck.consistency.request import Request
 from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History
-from dscheck.histories.values import NIL
+from dscheck.histories.values import MAP, NIL
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
 from dscheck.specifications.lock import Semaphore
@@ -59,8 +58,10 @@ from dscheck.specifications.specification import Specification
 from dscheck.specifications.whole_map import WholeMap
 
 if TYPE_CHECKING:
+    from dscheck.consistency.interpretation import wrapped_results
     from dscheck.consistency.workloads import recognition
 else:
+    wrapped_results = LazyModule("dscheck.consistency.interpretation.wrapped_results")
     recognition = LazyModule("dscheck.consistency.workloads.recognition")
 
 _ANY_INITIAL: Final = (
@@ -462,7 +463,9 @@ def _check_shapes(interpretation: Interpretation) -> Interpretation:
 
 
 def _unwrap_reads(interpretation: Interpretation) -> Interpretation:
-    return interpretation.change(unwrap_reads) if interpretation.may_misread_results else interpretation
+    if MAP not in interpretation.history.values.kinds or not interpretation.may_misread_results:
+        return interpretation
+    return interpretation.change(wrapped_results.unwrap_reads)
 
 
 _VALUE_PASSES: Final = (

@@ -28,7 +28,7 @@ _GUESS: Final = Guess("result of a read", f"its field {_FIELD}")
 
 def unwrap_reads(history: History) -> History:
     values, micro, is_ok = history.values, history.micro, history.outcome == OK
-    if MAP not in values.kinds or isinstance(history.metadata.initial, dict):
+    if isinstance(history.metadata.initial, dict):
         return history
     if micro is None:
         column, written = history.result, history.argument
