@@ -48,7 +48,7 @@ from dscheck.consistency.request import Request
 from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History
-from dscheck.histories.values import NIL
+from dscheck.histories.values import MAP, NIL
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
 from dscheck.specifications.lock import Semaphore
@@ -58,8 +58,10 @@ from dscheck.specifications.specification import Specification
 from dscheck.specifications.whole_map import WholeMap
 
 if TYPE_CHECKING:
+    from dscheck.consistency.interpretation import wrapped_results
     from dscheck.consistency.workloads import recognition
 else:
+    wrapped_results = LazyModule("dscheck.consistency.interpretation.wrapped_results")
     recognition = LazyModule("dscheck.consistency.workloads.recognition")
 
 _ANY_INITIAL: Final = (
@@ -77,6 +79,8 @@ class Decisions:
     """The data type that the user or the workload names."""
     initial: Any = None
     """The user's initial value for all keys; UNKNOWN_INITIAL if it may be any; None if none was given."""
+    may_start_as_written: bool = False
+    """Whether an unknown initial value may be one that the history writes, even if values are unique."""
     all_arguments: bool = False
     """For recorded calls of Python methods: whether options such as `ttl=5` stay part of the argument."""
     keeps_acknowledgements: bool = False
@@ -92,6 +96,8 @@ class Decisions:
     """None for transactions."""
     is_transactional: bool = False
     """Whether isolation levels apply."""
+    has_plain_reads: bool = False
+    """Whether reads are known to return values without a wrapper, which one partition may not show."""
     is_guessed: bool = False
     """Whether neither the user nor the input names the data type."""
     account: Account = field(default_factory=Account)
@@ -152,6 +158,17 @@ class Interpretation:
         has_repeats = len(np.unique(self.history.argument[adds])) < adds.sum()
         may_be_list = has_repeats and self.history.values.code(False) not in self.history.result[adds]
         return not (may_be_list and self.decisions.is_guessed)
+
+    @property
+    def may_misread_results(self) -> bool:
+        """Whether the form of the results is unknown.
+
+        It is known for a user's specification, for a store with versions, and for a workload of `record` or
+        `simulate`, whose histories have an account of their calls.
+        """
+        decisions = self.decisions
+        is_declared = is_own(decisions.specification) or decisions.is_versioned
+        return not (is_declared or decisions.has_plain_reads or self.source.account.exercised)
 
     def decide(self, **decisions: object) -> Interpretation:
         return replace(self, decisions=replace(self.decisions, **decisions))  # type: ignore[arg-type]
@@ -445,6 +462,12 @@ def _check_shapes(interpretation: Interpretation) -> Interpretation:
     return interpretation
 
 
+def _unwrap_reads(interpretation: Interpretation) -> Interpretation:
+    if MAP not in interpretation.history.values.kinds or not interpretation.may_misread_results:
+        return interpretation
+    return interpretation.change(wrapped_results.unwrap_reads)
+
+
 _VALUE_PASSES: Final = (
     _for_specification(infer_keys),
     _check_shapes,
@@ -466,6 +489,7 @@ PASSES: Final = (
     _choose_datatype,
     _add_sizes,
     _drop_owners,
+    _unwrap_reads,
     _check_options,
     _parse_initial,
     *_VALUE_PASSES,

@@ -21,6 +21,7 @@ from math import inf
 from typing import Final
 
 from dscheck import _engine
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import format_option
@@ -36,6 +37,7 @@ from dscheck.consistency.definitions.isolation_levels import (
     canonicalize,
 )
 from dscheck.consistency.isolation import bank, initial_elements, mixed_objects, timestamps
+from dscheck.consistency.isolation.anomalies import DIRECT_ANOMALY_NAMES
 from dscheck.consistency.isolation.dependency_graph import REASON_BY_ERROR, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.failed_writes import FailedWrites
@@ -52,6 +54,7 @@ from dscheck.consistency.isolation.transactions import (
     infer_from_appends,
     validate_list_reads,
 )
+from dscheck.consistency.isolation.unrecorded_writes import keep_recorded_writes, mark_partial
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     Anomaly,
@@ -65,6 +68,7 @@ from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import APPEND, DELETE, History
 from dscheck.histories.values import LIST
 
+_UNIQUE_ELEMENTS: Final = Account(assumptions=("no missing transaction appended what a recorded one does",))
 _DEFAULT_SEARCH_SECONDS: Final = 60.0
 """The work for each level if some reads have several possible writers and no time limit is set."""
 
@@ -154,11 +158,23 @@ def _check_levels(
     failed = FailedWrites(history)
     results = {name: failed.annotate(result) for name, result in results.items()}
     # A partial history lacks some transactions, which may have appended the elements that look wrong.
-    if is_lists and history.metadata.is_partial:
-        results = {
-            name: undecided_if_violated(result, MISSING_PARTS_REASON) for name, result in results.items()
-        }
+    violated = [name for name, result in results.items() if result.verdict is Verdict.VIOLATED]
+    if is_lists and history.metadata.is_partial and violated:
+        own = mark_partial(keep_recorded_writes(history), is_partial=False)
+        for result in _check_levels(own, violated, budget.remaining(), are_requested):
+            if result.verdict is Verdict.VIOLATED:
+                results[result.level] = replace(result, account=result.account + _UNIQUE_ELEMENTS)
+            else:
+                results[result.level] = _keep_incompatible_orders(results[result.level])
     return [results.get(name) or mark_unchecked(name, abort_reason) for name in requested]
+
+
+def _keep_incompatible_orders(result: LevelResult) -> LevelResult:
+    """Keep only the reads that disagree on the order of elements, which no missing transaction explains."""
+    name, _ = DIRECT_ANOMALY_NAMES["incompatible"]
+    if certain := tuple(anomaly for anomaly in result.anomalies if anomaly.name == name):
+        return replace(result, anomalies=certain)
+    return undecided_if_violated(result, MISSING_PARTS_REASON)
 
 
 def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: bool) -> list[str]:

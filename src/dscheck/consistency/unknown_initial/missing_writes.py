@@ -12,20 +12,24 @@ limits it to a margin at each end. Also, at a level without real time, reads may
 before the log.
 
 After a violation, the history is checked again with unknown outcomes for the calls that such writes could
-affect. If it then passes, the verdict is undecided.
+affect. If it then passes, the verdict is undecided. Transactions with unique values are also checked with
+reads that show only the log's own writes, since no missing write can explain a violation among those.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
 from functools import partial
-from itertools import chain
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.isolation.unrecorded_writes import (
+    keep_recorded_writes,
+    mark_partial,
+    remove_transactions,
+)
 from dscheck.consistency.levels import Family, resolve
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.unknown_initial.lists import Lists
@@ -42,30 +46,51 @@ _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 def _allow_missing_writes(interpretation: Interpretation) -> list[Interpretation]:
     """Return the variants of the history in which a violation cannot be due to a missing write.
 
-    A violation stands if any variant has it. There are up to two:
+    A violation stands if any variant has it. There are three kinds:
 
-    1. For every level: the calls that a missing write may affect get unknown outcomes. These are the early
-       calls, the late calls with a new result, and the reads of several versions from before the log.
-    2. For the `_ATOMIC_LEVELS` only. There, no read after the early margin may return an old version, so the
+    1. If values are unique: the reads show only what the log writes. Lists are also checked as a partial
+       history, which keeps the reads that disagree on the order of other elements.
+    2. Except for lists, where the first kind covers it: the calls that a missing write may affect get unknown
+       outcomes. These are the early calls, the late calls with a new result, and the reads of several
+       versions from before the log.
+    3. For the `_ATOMIC_LEVELS` only. There, no read after the early margin may return an old version, so the
        reads of such versions keep their results. Also, the early calls that have ended are left out. With
        an unknown outcome they could take effect at any later time, and so hide a violation. Their real
-       effects precede all calls that are not early, so the unknown initial values include them.
+       effects precede all calls that are not early, so the unknown initial values include them. In a list,
+       the element of any early call may precede that of a missing one, so all early calls are left out.
     """
-    margins = _mark_margins(interpretation.history)
+    history = interpretation.history
+    margins = _mark_margins(history)
+    # `candidates` serves only to identify the data type: `Lists`, `Registers`, or None for any other.
+    candidates = propose(interpretation, Family.SESSIONS)
     if interpretation.decisions.is_versioned:  # in a store with versions, any write may affect any result
-        affected = in_margins = margins.early | margins.late
+        in_margins = margins.early | margins.late
     else:
-        in_margins = margins.early | _mark_new_results(interpretation.history, margins.late)
-        affected = in_margins | _mark_reads_of_old_versions(interpretation)
-    if not affected.any():
-        return [interpretation]
-    variants = [interpretation.change(partial(forget_outcomes, affected))]
-    levels = [resolve(name)[0] for name in interpretation.decisions.levels]
+        in_margins = margins.early | _mark_new_results(history, margins.late)
+    levels = dict(map(resolve, interpretation.decisions.levels))
+    isolation = tuple(level for level, family in levels.items() if family is Family.TRANSACTIONS)
+    variants: list[Interpretation] = []
+    if candidates is not None and candidates.has_unique_values:
+        variants.append(interpretation.change(keep_recorded_writes))
+        if isinstance(candidates, Lists) and (isolation or not levels):
+            variants.append(interpretation.change(mark_partial).decide(levels=isolation))
+        if history.metadata.is_partial:  # writes may be missing anywhere, and not only in the margins
+            return variants
+    # In the other variants, the initial values include the effects of some early calls.
+    lenient = interpretation.decide(may_start_as_written=True)
+    if not isinstance(candidates, Lists):
+        affected = in_margins if candidates is None else in_margins | _mark_reads_of_old_versions(history)
+        if not (affected.any() or variants):
+            return [interpretation]
+        variants.append(lenient.change(partial(forget_outcomes, affected)))
     default = "strict-serializable" if interpretation.decisions.is_transactional else "linearizable"
     atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
-    if atomic and interpretation.history.ordered_in_time:
-        atomic_variant = interpretation.change(partial(forget_outcomes, in_margins)).without(margins.ended)
-        variants.append(atomic_variant.decide(levels=atomic))
+    if atomic and history.ordered_in_time:
+        variant = lenient.change(partial(forget_outcomes, in_margins)).decide(levels=atomic)
+        if isinstance(candidates, Lists):
+            variants.append(variant.change(partial(remove_transactions, margins.first)))
+        else:
+            variants.append(variant.without(margins.ended))
     return variants
 
 
@@ -82,6 +107,8 @@ class _Margins(NamedTuple):
 
     early: Rows
     """The calls that may begin before a missing call from before the log has taken effect."""
+    first: Rows
+    """The early calls, and any that begin as the margin ends. Those may have begun before an excerpt."""
     ended: Rows
     """The early calls that end before any call that is not early begins."""
     late: Rows
@@ -98,7 +125,7 @@ def _mark_margins(history: History) -> _Margins:
     has_returned = history.returned != NEVER
     if not (history.ordered_in_time and has_returned.any()):
         none = np.zeros(len(history), np.bool_)
-        return _Margins(none, none, none)
+        return _Margins(none, none, none, none)
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None:
         starts, ends = history.invoked, history.returned
@@ -107,10 +134,11 @@ def _mark_margins(history: History) -> _Margins:
     first_starts = reduce_groups(np.minimum, starts, process, at=process)
     last_ends = reduce_groups(np.maximum, ends, process, at=process)
     # The end of the log is symmetric to its beginning.
-    early = starts < min(starts.min() + longest, first_starts.max())
+    margin_end = min(starts.min() + longest, first_starts.max())
+    early = starts < margin_end
     late = ends > max(ends.max() - longest, last_ends.min())
     ended = early & (history.returned < history.invoked[~early].min())
-    return _Margins(early, ended, late)
+    return _Margins(early, starts <= margin_end, ended, late)
 
 
 def _mark_new_results(history: History, late: Rows) -> Rows:
@@ -137,30 +165,15 @@ def _mark_new_results(history: History, late: Rows) -> Rows:
     return np.isin(np.arange(len(history)), seen.row[is_new])
 
 
-def _mark_reads_of_old_versions(interpretation: Interpretation) -> Rows:
-    """Mark the reads of what the log never wrote, on the keys where those reads disagree.
+def _mark_reads_of_old_versions(history: History) -> Rows:
+    """Mark the reads of values that the log never wrote, on the registers where those reads disagree.
 
     One initial value cannot explain them, but stale reads of several versions from before the log can.
     """
-    history = interpretation.history
-    marked = np.zeros(len(history), np.bool_)
-    # `candidates` serves only to identify the data type: `Lists`, registers, or None for any other.
-    candidates = propose(interpretation, Family.SESSIONS)
-    if candidates is None:
-        return marked
     seen, written = list_observed(history), list_written(history)
-    known = set(zip(written.key.tolist(), written.value.tolist(), strict=True))
-    # By key and by old version, the rows that read it. The old version is the part of a result that the log
-    # never wrote. If the log writes only 3, a register's result 1 has the version (1,), and its result 3 has
-    # none. The list [1, 2, 3] has the version (1, 2). The list [3] has the version (), which counts too,
-    # since it shows that the list was empty before.
-    readers = defaultdict[int, dict[tuple[int, ...], list[int]]](dict)
-    for row, key, value in zip(*(column.tolist() for column in seen), strict=True):
-        parts = candidates.list_items(value) if isinstance(candidates, Lists) else [value]
-        version = tuple(part for part in parts if (key, part) not in known)
-        if version or isinstance(candidates, Lists):
-            readers[key].setdefault(version, []).append(row)
-    for versions in readers.values():
-        if len(versions) > 1:
-            marked[list(chain.from_iterable(versions.values()))] = True
-    return marked
+    both = seen.join(written)
+    seen_versions, written_versions = np.split(number_groups(both.key, both.value), [len(seen.row)])
+    is_old = ~np.isin(seen_versions, written_versions)
+    _, first_reads = np.unique(seen_versions[is_old], return_index=True)
+    keys, counts = np.unique(seen.key[is_old][first_reads], return_counts=True)
+    return np.isin(np.arange(len(history)), seen.row[is_old & np.isin(seen.key, keys[counts > 1])])
