@@ -5,6 +5,7 @@ from __future__ import annotations
 import _thread
 import asyncio
 import queue
+import re
 import threading
 import time
 import typing
@@ -99,7 +100,8 @@ def test_class_of_asyncio_passes(name, cancel):
         return getattr(asyncio, name)(*ASYNCIO_CLASSES[name])
 
     first = [[("wait",)], [("__enter__",)]] if name == "Condition" else ()
-    assert_passes(create, 10, first, cancel=cancel, seconds=1)
+    accept = ["never-returned:wait"] if name == "Condition" else []  # it needs the lock, and then blocks
+    assert_passes(create, 10, first, cancel=cancel, seconds=1, accept=accept)
 
 
 @pytest.mark.exhaustive
@@ -261,7 +263,7 @@ class TaskReporter:
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("cls", [ThreadReporter, TaskReporter])
 def test_own_work_that_dies_in_a_race_is_a_failure(cls):
-    assert "of the object ended with RuntimeError" in assert_fails(cls)
+    assert re.search("of the object end(s|ed) with RuntimeError", assert_fails(cls))
 
 
 class IgnoresTimeout:

@@ -162,28 +162,24 @@ def collect_garbage_rarely() -> Iterator[None]:
         gc.set_threshold(*thresholds)
 
 
-_GARBAGE_BYTES: Final = 16 << 20
-
-
-class _EarlierSearches:
+class EarlierSearches:
     """A finished search is part of a cycle, and the collector does not see how much of the engine's memory
     that holds. It would count against the memory limit of the next search."""
 
+    _MIN_SHARE: Final = 1 / 16
+    """Of the process. A collection takes time in proportion to that, so it is not worth it for less."""
+
     def __init__(self) -> None:
-        self._least_bytes: int | None = None
+        self.bytes = 0
+        """Their states since the last collection here."""
 
     def free(self) -> None:
-        """Collect the garbage if the process has grown much since the last collection here."""
-        if (size := resident_bytes()) is None:
-            return
-        if self._least_bytes is not None and size > self._least_bytes + _GARBAGE_BYTES:
+        if self.bytes and self.bytes > self._MIN_SHARE * (resident_bytes() or 0):
             gc.collect()
-            self._least_bytes = resident_bytes()
-        else:
-            self._least_bytes = min(size, self._least_bytes or size)
+            self.bytes = 0
 
 
-free_earlier_searches: Final = _EarlierSearches().free
+earlier_searches: Final = EarlierSearches()
 
 
 @contextmanager

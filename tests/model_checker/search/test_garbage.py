@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import weakref
 from contextlib import suppress
-from itertools import count
 
 import pytest
 
@@ -33,12 +32,8 @@ def test_overlapping_searches_restore_the_threshold():
 
 
 @pytest.mark.slow
-def test_an_earlier_search_is_freed_once_the_process_has_grown(monkeypatch):
-    sizes = count(1 << 40, 1 << 30)
-    monkeypatch.setattr(resources, "resident_bytes", lambda: next(sizes))
-    monkeypatch.setattr(
-        "dscheck.checker.search.explore.free_earlier_searches", resources._EarlierSearches().free
-    )
+def test_an_earlier_search_is_freed_if_it_is_a_large_part_of_the_process(monkeypatch):
+    monkeypatch.setattr(resources, "resident_bytes", lambda: 1)
     result = explore("two_phase_commit", nodes=2)
     assert any(isinstance(one, Search) for one in gc.get_referrers(result.graph.system))
     system = weakref.ref(result.graph.system)

@@ -46,7 +46,7 @@ from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.phases import Phase
-from dscheck.common.resources import collect_garbage_rarely, default_workers, free_earlier_searches
+from dscheck.common.resources import collect_garbage_rarely, default_workers, earlier_searches
 
 if TYPE_CHECKING:
     from dscheck.checker.search.worker_pool import WorkerPool
@@ -188,10 +188,11 @@ def explore(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     arguments = dict(locals())  # all parameters by name, since there is no other local yet
-    free_earlier_searches()
+    earlier_searches.free()
     diagnosis = Diagnosis(is_requested=profile)
     with Phase(phases.OTHER) as whole, current_diagnosis.set(diagnosis):
         result = _set_up_and_search(arguments)
+    earlier_searches.bytes += result.store_bytes
     lost_paths = diagnosis.list_lost(result.seconds, whole.seconds)
     return replace(
         result,

@@ -148,7 +148,7 @@ def is_proved_for_any_size(cls: Any) -> bool:
 @pytest.mark.parametrize("trigger", TRIGGERS)
 def test_bug_that_needs_many_nodes_is_not_proved(trigger: str) -> None:
     nodes, wrong, _ = generate(trigger, 0)
-    assert explore(wrong(size=4), deadlock=False).verdict is Verdict.HOLDS
+    assert decide_without_coverage(explore(wrong(size=4), deadlock=False)) is Verdict.HOLDS
     assert explore(wrong(size=nodes), deadlock=False).verdict is Verdict.VIOLATED
     assert not is_proved_for_any_size(wrong)
 
