@@ -11,6 +11,7 @@ import pytest
 from dscheck import Verdict, explore
 from dscheck.checker.search.proof.parameterized.strategy import INTERNAL_ERROR, infer_proof
 from model_checker.proof.parameterized.snippets import load_model
+from support.doubts import decide_without_coverage
 
 LOCK = """
 class Grant(Message):
