@@ -97,6 +97,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         """Those of the last `_list_runnable`. There are none for a thread that follows the last choice."""
         self._slice: Counter[tuple[str, str]] = Counter()
         """The requests since the last switch between handlers, by text and result."""
+        self._early_locations: dict[ScheduledThread, tuple[str, Hashable]] = {}
         self._place = ""
         self._has_preempted = False
         self._refusals = 0
@@ -117,11 +118,16 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         for store in self._stores:
             store.footprints.is_enabled = False
 
+    def locate_next_request(self, thread: ScheduledThread) -> None:
+        """Note the source line of a request whose thread may have gone on by the time that it arrives."""
+        if self.is_in_group:
+            self._early_locations[thread] = self._locate(thread)
+
     def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
         self._require_alive(thread)
         event = Event(self.active, text, store=connection.store)
         if self.is_in_group:
-            event.location, event.call_sites = self._locate(thread)
+            event.location, event.call_sites = self._early_locations.pop(thread, None) or self._locate(thread)
             self._place = event.location
             self._wait_for_turn(thread)
             if self._pick_fault([Fault.CRASH]):

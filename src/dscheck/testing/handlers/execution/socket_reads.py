@@ -5,19 +5,22 @@ The relay cannot see such a wait.
 
 from __future__ import annotations
 
+import re
 import socket
 from _thread import get_ident
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
 from select import select
-from typing import Any
+from typing import Any, Final
 from unittest.mock import patch
 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from dscheck.testing.handlers.programs.program import Program, find_program_at, running_programs
+
+_SUBSCRIPTION: Final = re.compile(rb"(?i)\*\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n")
 
 
 @contextmanager
@@ -33,8 +36,17 @@ def schedule_socket_reads(scheduler: ProgramScheduler) -> Iterator[None]:
 
         return scheduled_read
 
+    def send_all(client: socket.socket, data: bytes, flags: int = 0) -> None:
+        if (thread := ScheduledThread.running.get(get_ident())) and _SUBSCRIPTION.match(data):
+            scheduler.locate_next_request(thread)  # drivers do not wait for the reply to this one
+        original_send_all(client, data, flags)
+
+    original_send_all = socket.socket.sendall
     with patch.multiple(
-        socket.socket, recv=wrap(socket.socket.recv), recv_into=wrap(socket.socket.recv_into)
+        socket.socket,
+        recv=wrap(socket.socket.recv),
+        recv_into=wrap(socket.socket.recv_into),
+        sendall=send_all,
     ):
         yield
 
