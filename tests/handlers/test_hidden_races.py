@@ -463,3 +463,67 @@ def test_tasks_get_their_own_threads_for_synchronous_calls(db):
         return await claim()
 
     assert "returns True" in fails(lambda: concurrently(handle, handle), db)
+
+
+def read_items(db, count):
+    for number in range(count):
+        sql(db, "SELECT value FROM items WHERE value = ?", number)
+
+
+def test_shared_context_races_in_long_handlers(db):
+    def show(context, tenant):
+        context["tenant"] = tenant
+        read_items(db, 12)
+        sql(db, "INSERT INTO items VALUES (?)", tenant)
+        return context["tenant"]
+
+    def body():
+        context = {}
+        assert concurrently(partial(show, context, "a"), partial(show, context, "b")) == ["a", "b"]
+
+    assert "An assertion fails" in fails(body, db)
+
+
+def test_three_handlers_race_through_memory(db):
+    def handle(seen):
+        read_items(db, 2)
+        is_first = not seen
+        read_items(db, 1)
+        seen.add("paid")
+        return is_first
+
+    assert "No serial order" in fails(lambda: concurrently(*[partial(handle, set())] * 3), db)
+
+
+def test_long_handlers_without_a_conflict_pass(db):
+    sql(db, "CREATE TABLE users (id)")
+
+    def add_users():
+        for user in range(12):
+            sql(db, "INSERT INTO users VALUES (?)", user)
+
+    summary = passes(lambda: concurrently(partial(read_items, db, 12), add_users), db)
+    assert "complete for any number of preemptions" in summary
+
+
+def test_write_that_depends_on_memory_withdraws_complete_without_the_comparison(db, monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 50)
+
+    def body():
+        state = ["idle"]
+
+        def work():
+            state[0] = "busy"
+            read_items(db, 10)
+            state[0] = "idle"
+
+        def report():
+            seen = state[0]
+            sql(db, "INSERT INTO log VALUES (?)", seen)
+            for number in range(10):
+                sql(db, "SELECT * FROM log WHERE state = ?", number)
+
+        concurrently(work, report)
+
+    sql(db, "CREATE TABLE log (state)")
+    assert "complete to 1 preemption" in passes(body, db, compare=False)

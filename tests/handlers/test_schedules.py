@@ -193,16 +193,20 @@ def test_task_that_bypasses_the_relay_is_an_error(store):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("pause", [lambda: None, lambda: time.sleep(0.001)], ids=["spins", "sleeps"])
-def test_handler_may_poll_for_another(db, pause, monkeypatch):
+@pytest.mark.parametrize("seconds", [0, 0.001], ids=["spins", "sleeps"])
+def test_handler_may_poll_for_another(db, seconds, monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.execution.run.SERIAL_PATIENCE", 20)
     monkeypatch.setattr("dscheck.testing.handlers.execution.clock.HIGH_TIMER_LIMIT", 10)
     monkeypatch.setattr("dscheck.testing.handlers.execution.clock.MAX_REAL_SECONDS", 0)
 
     def poll():
         while not sql(db, "SELECT value FROM items"):
-            pause()
+            if seconds:
+                time.sleep(seconds)
 
-    assert "1 serial order" in passes(lambda: concurrently(poll, partial(add_once, db)), db, preemptions=1)
+    summary = passes(lambda: concurrently(poll, partial(add_once, db)), db, preemptions=1)
+    assert "1 serial order" in summary
+    assert ("waits for another handler" in summary) == (not seconds)
     assert "The test hangs" in fails(lambda: concurrently(poll, poll), db)
 
 
@@ -252,3 +256,32 @@ def test_steps_that_do_not_repeat_are_a_doubt(db):
     doubts = ["first-run-request", "unrepeatable-schedules"]
     assert doubts[1] in is_refused(body, db, schedules=30)
     assert "only a sample" in passes(body, db, schedules=30, accept=doubts)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("reads", "is_distinct"), [(5, False), (40, False), pytest.param(201, True, marks=pytest.mark.exhaustive)]
+)
+def test_loop_that_ends_by_itself_uses_up_no_preemption(db, reads, is_distinct):
+    sql(db, "CREATE TABLE stock AS SELECT 10 AS amount")
+
+    def sell():
+        for number in range(reads):
+            sql(db, "SELECT value FROM items WHERE value = ?", number if is_distinct else 0)
+        [amount] = sql(db, "SELECT amount FROM stock")
+        sql(db, "UPDATE stock SET amount = ?", amount - 1)
+
+    restock = partial(sql, db, "UPDATE stock SET amount = amount + 5")
+    assert "No serial order" in fails(lambda: concurrently(sell, restock), db, preemptions=1)
+
+
+@pytest.mark.slow
+def test_retries_run_out_with_one_preemption(db):
+    def work():
+        for _ in range(10):
+            if sql(db, "INSERT INTO items SELECT 1 WHERE NOT EXISTS (SELECT * FROM items) RETURNING 1"):
+                sql(db, "DELETE FROM items")
+                return
+        raise TimeoutError
+
+    assert "raises TimeoutError" in fails(lambda: concurrently(work, work), db, preemptions=1)

@@ -16,7 +16,7 @@ from dscheck.common.simplifications import list_relevant
 from dscheck.testing.concurrency.acceptance import take_until_open
 from dscheck.testing.concurrency.objects.object_graph import is_trusted
 from dscheck.testing.handlers.comparison.outcomes import Outcome
-from dscheck.testing.handlers.databases.base import Store
+from dscheck.testing.handlers.databases.base import Store, Trait
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
@@ -136,6 +136,13 @@ class Coverage:
                     self._doubts[Doubt(text, name=doubt_name)] = None
                 else:
                     self.assumptions.add(text)
+            for name in sorted(store.traits.get(Trait.UNKNOWN_TIMER, ())):
+                doubt = Doubt(
+                    f"{name} may have a timeout or expiry that did not follow the sleeps",
+                    "test without it, or without sleeps",
+                    name=name_doubt("unknown-timer", name),
+                )
+                self._doubts[doubt] = None
 
     def note_complete(self, preemptions: float) -> None:
         self.complete_preemptions = max(self.complete_preemptions, preemptions)
@@ -180,6 +187,7 @@ class Coverage:
                 ("faults", f"{plural(count, 'schedule')} with {fault}")
                 for fault, count in self._faults.items()
             ),
+            *(("searched", text) for text in self._explain_missing_reduction()),
             *(("compared", text) for text in comparison),
             *(
                 ("accepted", f"{entry} ({plural(count, 'schedule')})")
@@ -206,6 +214,10 @@ class Coverage:
         if preemptions == inf:
             return "complete for any number of preemptions"
         return f"complete to {plural(int(preemptions), 'preemption')}"
+
+    def _explain_missing_reduction(self) -> Iterator[str]:
+        if (names := self._scenario.list_unknown_functions()) and self.complete_preemptions < inf:
+            yield f"with a switch at every request, since any order may matter to {', '.join(names)}"
 
     def _describe_reduction(self) -> str:
         covered = int(self.complete_preemptions)

@@ -10,7 +10,8 @@ conflict, and is then complete for any number of preemptions. So they take turns
 4. the whole bounded search, unless the reduction is complete.
 
 The reduction sees only requests. If another schedule gives an outcome that it lacks, the handlers also
-interact in some other way, such as through memory, and it does not count as complete.
+interact in some other way, such as through memory, and it does not count as complete. Nor does it if a
+request uses a function that is not known to be harmless.
 """
 
 from __future__ import annotations
@@ -100,7 +101,7 @@ class Exploration:
         def run_reduced(schedule: Schedule) -> Sequence[Segment] | None:
             result = self._run(self._create(schedule))
             outcomes.add(result.outcome)
-            return result.segments
+            return None if self._scenario.list_unknown_functions() else result.segments
 
         reduction = Reduction(run_reduced)
         if not reduction.explore(budget) or not self._coverage.is_repeatable:
@@ -113,7 +114,8 @@ class Exploration:
         if is_short:
             with suppress(_BudgetSpent):
                 self._search_bounded(max_runs=few, bound=sys.maxsize)
-        if any(result.outcome not in outcomes for result in self._results.values()):
+        has_new_outcome = any(result.outcome not in outcomes for result in self._results.values())
+        if has_new_outcome or self._scenario.list_unknown_functions():
             return False
         self._coverage.is_reduction_complete = True
         if reduction.has_skipped_timer:
@@ -186,8 +188,11 @@ def _classify_outcome(record: RunRecord) -> Hashable:
     """Return a value that is equal for runs whose outcomes differ only in ids, times and the like."""
     if record.outcome.serial_match is not None:
         return record.outcome.serial_match
-    results = record.outcome.results.items()
-    return frozenset((label, mask_text(format_tree(one), keeps_small_numbers=True)) for label, one in results)
+    # Without the comparison, the data is not read. The requests show what was written.
+    results = [(label, format_tree(one)) for label, one in record.outcome.results.items()]
+    requests = [(event.actor, event.text) for event in record.events if event.store]
+    parts: list[tuple[Hashable, str]] = [*results, *requests]
+    return frozenset((handler, mask_text(text, keeps_small_numbers=True)) for handler, text in parts)
 
 
 def _list_late_replies(serial: Sequence[_Result]) -> list[Schedule]:

@@ -74,6 +74,7 @@ def search_interleavings(body: partial[Any], options: InterleavingOptions) -> st
             get_relay().pump()
             for store in stores:
                 store.traits.clear()
+                store.footprints.unknown_functions.clear()
                 store.save()
         _suspend_collector(stack)
         stack.callback(random.setstate, random.getstate())
@@ -218,6 +219,7 @@ class _Search:
         )
         if first.error is not None and not first.handlers:
             raise first.error
+        self._note_streak(first)
         if find_failure(first):
             self._check_serial_run(first)
             return
@@ -231,6 +233,10 @@ class _Search:
                 f"so create all other state in its body.{advice}\n"
                 + "\n    ".join([failure.headline, *failure.lines])
             )
+
+    def _note_streak(self, serial: RunRecord) -> None:
+        """Call this only before the first schedule, whose meaning depends on it."""
+        self._scenario.longest_streak = max(self._scenario.longest_streak, serial.longest_streak)
 
     def _run_serial_orders(self) -> None:
         if not self._options.compare:
@@ -249,6 +255,7 @@ class _Search:
     def _run_serial_order(self, order: Choices) -> None:
         base = self._execute(order, is_serial=True)
         self._check_serial_run(base)
+        self._note_streak(base)
         if not base.waiting:
             self._orders[order.schedule] = base
             self._add_pattern(base, order.schedule)
@@ -430,6 +437,11 @@ class _Search:
                 "the run below reads the database's clock, which does not follow long sleeps. Shorten the "
                 f"sleeps, timeouts and leases to {MAX_REAL_SECONDS:.0f} s in all"
             )
+        for store in self._scenario.stores:
+            # A failure at any other server was confirmed with real sleeps.
+            if store.follows_virtual_time and record.seconds and store.traits.get(Trait.UNKNOWN_TIMER):
+                name = min(store.traits[Trait.UNKNOWN_TIMER])
+                return f"the run below sleeps, and {name} may have a timer that does not follow the sleeps"
         if record.silent_programs:
             return (
                 f"in the run below, {next(iter(record.silent_programs)).name} did not answer for "

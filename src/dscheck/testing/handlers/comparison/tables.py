@@ -46,12 +46,17 @@ class TableReader:
         cells = {
             column: freeze(cell)
             for column, cell in row.items()
-            if column != table.name_column and not self._ignores_column(table, column)
+            if column not in (table.name_column, table.owner_column)
+            and not self._ignores_column(table, column)
         }
         if not table.name_column:
             return build_record("", cells)
         key = freeze(row[table.name_column])
-        if self.ignores(key.decode(errors="replace") if isinstance(key, bytes) else str(key)):
+        names = key, row.get(table.owner_column, key)
+        if any(
+            self.ignores(one.decode(errors="replace") if isinstance(one, bytes) else str(one))
+            for one in names
+        ):
             return None
         # The field of a key's value is the key itself.
         cells = {"" if column == "value" else column: cell for column, cell in cells.items()}

@@ -47,6 +47,8 @@ class Table:
     them. That includes the columns that refer to such ids."""
     name_column: str = ""
     """If set, reports name a row by its value in this column, as they name a key of Redis."""
+    owner_column: str = ""
+    """A row that has this column is a part of the row that it names, and is ignored with that."""
 
 
 def parse_json(text: str) -> Any:
@@ -89,6 +91,8 @@ class Trait(Enum):
     """It would have failed at once on a locked file of SQLite."""
     EXPIRY_EVENTS = auto()
     """It subscribed to the events of keys, and time was skipped."""
+    UNKNOWN_TIMER = auto()
+    """Time was skipped, and a timer that dscheck does not know may have run. The note is its name."""
 
 
 class Store(ABC):

@@ -5,7 +5,8 @@
 >>> update.conflicts_with(stock), update.conflicts_with(prices), UNKNOWN.conflicts_with(NOTHING)
 (True, False, True)
 
-A footprint may name more than its request has touched, but never less.
+A footprint may name more than its request has touched, but never less. So it is unknown unless all that
+the request uses is known to be *harmless*: to depend on no other request, except through what is named.
 """
 
 from __future__ import annotations
@@ -55,6 +56,12 @@ class FootprintLog:
     def __init__(self) -> None:
         self.is_enabled = False
         """Whether the running test needs footprints. Otherwise, all of them may be unknown."""
+        self.unknown_functions: set[str] = set()
+        """Those that clients have used while footprints were enabled, and that may not be harmless.
+
+        An unknown footprint is not enough for them. They may show the order of two other requests that do not
+        conflict, as the ids of transactions do.
+        """
         self._footprint = NOTHING
 
     def add(self, footprint: Footprint) -> None:

@@ -154,10 +154,14 @@ class Link:
         self._relay.changes += 1
 
     def pass_time(self, seconds: float) -> None:
+        if self.is_sent or not self.request:
+            self.session.pass_time(seconds)
         if self.request or self.is_claimed:
             return
         self._idle_seconds += seconds
         with _CloseOnError(self):
+            for name in self.session.list_unknown_timeouts():
+                self.store.note(Trait.UNKNOWN_TIMER, name)
             if self.session.check_idle_time(self._idle_seconds):
                 self.store.note(Trait.IDLE_CONNECTION)
 
@@ -303,7 +307,7 @@ class Relay:
                 link.abort()
 
     def pass_time(self, store: Store, seconds: float) -> None:
-        """End the transactions that have been idle for too long, and pass on events. It needs the lock."""
+        """End the transactions that have timed out, and pass on events. It needs the lock."""
         for link in [link for link in self.links if link.store is store]:
             link.pass_time(seconds)
         for link in [link for link in self.links if link.session.is_subscribed and not link.request]:

@@ -15,6 +15,7 @@ DscheckError does the same, and also fails the running test.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 
 from dscheck.testing.handlers.databases.base import Trait
 from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
@@ -82,6 +83,13 @@ class Session(ABC):
 
         It is called between requests, and when one is blocked.
         """
+
+    def pass_time(self, seconds: float) -> None:  # noqa: B027 - optional
+        """Note that time has passed between two requests, or during a blocked one."""
+
+    def list_unknown_timeouts(self) -> Sequence[str]:
+        """Between requests, return the settings of timeouts that are on, and that the relay does not know."""
+        return ()
 
     def check_idle_time(self, seconds: float) -> bool:
         """Return whether the server would end a session that has been idle for this long.

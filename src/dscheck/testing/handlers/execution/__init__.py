@@ -12,6 +12,7 @@
 With a database, no code is traced, and handlers switch only where they make a request or wait:
 
 * `requests`: the scheduler for that, which also injects the faults.
+* `polling`: when a handler that repeats its requests must let others run.
 * `segments`: what a run has touched between two choices.
 * `relayed`: extends it to the requests that come through the relay, with the help of `proxy_threads`.
 * `programs`: extends it to the requests of other processes.

@@ -70,11 +70,13 @@ class ServerClock(VirtualClock):
         super().advance(wake_time, is_idle=is_idle)
         if not (seconds := self.now - start):
             return
-        if self._really_waits and self.now <= MAX_REAL_SECONDS:
-            sleep(seconds)
-            return
-        self.skipped += seconds
+        is_real = self._really_waits and self.now <= MAX_REAL_SECONDS
         with get_relay().lock():
             for store in self._stores:
-                store.pass_time(seconds)
-                get_relay().pass_time(store, seconds)
+                if not is_real:
+                    store.pass_time(seconds)
+                get_relay().pass_time(store, seconds)  # the relay keeps the timeouts of sessions in any case
+        if is_real:
+            sleep(seconds)
+        else:
+            self.skipped += seconds

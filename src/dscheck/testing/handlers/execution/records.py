@@ -89,6 +89,8 @@ class RunRecord:
     waiting: dict[str, str] = field(default_factory=dict)
     """After a hang, the source line of each handler that has not ended, by its label."""
     fault: Fault | None = None
+    longest_streak: int = 0
+    """The most requests in a row that a handler has made without polling."""
     has_overlap: bool = False
     had_threads: bool = False
     """Without a database, whether any thread has run beside that of the test."""

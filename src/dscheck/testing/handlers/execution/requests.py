@@ -11,7 +11,7 @@ it is tried only as the single preemption of a schedule.
 from __future__ import annotations
 
 import asyncio
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from math import inf
 from threading import get_ident
@@ -34,6 +34,7 @@ from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Foot
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.databases.steps import Connection, Crashed, ReplyLost, Step, StepScheduler
 from dscheck.testing.handlers.execution.clock import ServerClock
+from dscheck.testing.handlers.execution.polling import SPIN_SECONDS, PollingDetector
 from dscheck.testing.handlers.execution.records import Event, Fault, RunRecord
 from dscheck.testing.handlers.execution.segments import (
     DISTANT_TIMER,
@@ -44,11 +45,6 @@ from dscheck.testing.handlers.execution.segments import (
 )
 from dscheck.testing.handlers.execution.source_lines import list_call_sites, list_frames, locate
 
-SPIN_SECONDS: Final = 0.001
-"""A handler that polls without sleeping is made to sleep this long now and then, so that others can run."""
-_SPIN_REPEATS: Final = 5
-"""It counts as polling once a request has had the same result this often, and no other handler has run."""
-_TIME_SLICE_REQUESTS: Final = 200
 _MAX_REQUESTS: Final = 20_000
 _MAX_REFUSALS: Final = 10
 """A crashed handler gets connection errors. If it goes on after this many, it is interrupted."""
@@ -74,6 +70,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         record: RunRecord,
         faults: Sequence[Fault],
         stores: Sequence[Store],
+        patience: int,
     ) -> None:
         super().__init__(scope, clock, lambda variables: None, inf)
         self.record = record
@@ -95,8 +92,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         """The threads that sleep before their request, because they seem to poll."""
         self._options: Sequence[ScheduledThread] = ()
         """Those of the last `_list_runnable`. There are none for a thread that follows the last choice."""
-        self._slice: Counter[tuple[str, str]] = Counter()
-        """The requests since the last switch between handlers, by text and result."""
+        self._polling = PollingDetector(patience)
         self._early_locations: dict[ScheduledThread, tuple[str, Hashable]] = {}
         self._place = ""
         self._has_preempted = False
@@ -114,6 +110,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
 
     def end_group(self) -> None:
         self._end_segment()
+        self._polling.end_streak()
+        self.record.longest_streak = self._polling.longest_streak
         self.is_in_group, self.active = False, FACTORY
         for store in self._stores:
             store.footprints.is_enabled = False
@@ -129,7 +127,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         if self.is_in_group:
             event.location, event.call_sites = self._early_locations.pop(thread, None) or self._locate(thread)
             self._place = event.location
-            self._wait_for_turn(thread)
+            self._wait_for_turn(thread, (event.call_sites, event.location))
             if self._pick_fault([Fault.CRASH]):
                 self.record.events.append(Event(self.active, f"crashes before {text}", event.location))
                 raise Crashed
@@ -142,7 +140,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
     def end_step(self, thread: ScheduledThread, event: Event) -> None:
         if not self.is_in_group:
             return
-        self._slice[event.text, event.result] += 1
+        self._polling.add_request(event.text, event.result)
         if fault := self._pick_fault([Fault.CRASH, Fault.LOST_REPLY]):
             self.record.add_remark(self.active, "crashes" if fault is Fault.CRASH else "loses that reply")
             raise Crashed if fault is Fault.CRASH else ReplyLost
@@ -184,7 +182,7 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self.threads = [other for other in self.threads if not other.has_ended]
         super().finish(thread)
 
-    def _wait_for_turn(self, thread: ScheduledThread) -> None:
+    def _wait_for_turn(self, thread: ScheduledThread, site: Hashable) -> None:
         if len(self.record.events) > _MAX_REQUESTS:
             self.fail(
                 DscheckError(
@@ -192,8 +190,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
                     "If that loop is not endless, give it less to do"
                 )
             )
-        if max(self._slice.values(), default=0) >= _SPIN_REPEATS or len(self._slice) >= _TIME_SLICE_REQUESTS:
-            self._slice.clear()
+        if self._polling.check_polling(site):
+            self.record.assumptions.add(f"the loop at {self._place} waits for another handler or the clock")
             self._yielding.add(thread)
             try:
                 self.wait(thread, never, self.clock.now + SPIN_SECONDS, is_sleep=True)
@@ -276,9 +274,9 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
             self._log_choice(self.segments, thread, chosen)
         if chosen.actor != self.active:
             self.active, self.active_task = chosen.actor, None
-            self._slice.clear()
+            self._polling.end_streak()
         elif not can_run(chosen):
-            self._slice.clear()
+            self._polling.end_streak()
         super()._switch(thread, chosen)
 
     def _log_choice(self, log: SegmentLog, current: ScheduledThread, chosen: ScheduledThread) -> None:

@@ -51,6 +51,7 @@ from dscheck.testing.handlers.execution.group import Group, add_handlers
 from dscheck.testing.handlers.execution.mocks import Mocks
 from dscheck.testing.handlers.execution.native_drivers import observe_drivers
 from dscheck.testing.handlers.execution.outbox import Outbox
+from dscheck.testing.handlers.execution.polling import RETRY_REQUESTS, SERIAL_PATIENCE
 from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from dscheck.testing.handlers.execution.records import Fault, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
@@ -82,6 +83,11 @@ class Scenario:
     """Without a database: the seconds by which the wall clock of further runs is ahead."""
     keeps_row_order: bool = False
     """Whether all runs need the saved order of the rows, and not only serial runs and confirmations."""
+    longest_streak: int = 0
+    """The most requests in a row that a handler has made in a serial order, without polling."""
+
+    def list_unknown_functions(self) -> list[str]:
+        return sorted({name for store in self.stores for name in store.footprints.unknown_functions})
 
 
 class Run:
@@ -143,7 +149,8 @@ class Run:
         wanted = {Fault.CRASH: scenario.options.crash, Fault.LOST_REPLY: scenario.options.lose_replies}
         faults = [fault for fault, is_wanted in wanted.items() if is_wanted]
         clock = ServerClock(scenario.stores, pace, really_waits=really_waits)
-        scheduler = ProgramScheduler(scenario.scope, clock, self._record, faults, scenario.stores)
+        patience = SERIAL_PATIENCE if self._is_serial else scenario.longest_streak + RETRY_REQUESTS
+        scheduler = ProgramScheduler(scenario.scope, clock, self._record, faults, scenario.stores, patience)
         scheduler.create_loop = partial(SocketLoop, scheduler)
         self._scheduler, self._loop = scheduler, SocketLoop.attach_shared(scheduler)
 

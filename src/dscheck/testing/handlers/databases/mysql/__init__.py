@@ -8,6 +8,7 @@
 * `server`: a database, and an account that can reach no other.
 * `waits`: asks the server which sessions are blocked.
 * `footprints`: finds the tables that a statement can reach.
+* `functions`: finds the calls that a footprint does not cover.
 * `snapshot`: saves, reads and restores the schema and the data.
 * `routines`: adds pauses to stored routines.
 * `diagnostics`: keeps a statement's row count and warnings across a hidden commit.

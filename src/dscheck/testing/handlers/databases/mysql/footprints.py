@@ -2,7 +2,7 @@
 
 Without its performance schema, the server does not say which tables a statement has used. But a statement
 can only begin at objects whose names it contains. From there, the server's definitions lead to all others:
-through views, triggers, routines and foreign keys.
+through views, triggers, routines, defaults and foreign keys.
 """
 
 from __future__ import annotations
@@ -12,13 +12,12 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from dscheck.testing.handlers.databases.footprints import NOTHING, SNAPSHOT, UNKNOWN, Footprint, FootprintLog
+from dscheck.testing.handlers.databases.mysql.functions import CONFLICTING, list_unknown
 from dscheck.testing.handlers.databases.mysql.statements import Statement, split_words
 
 _KNOWN_VERBS: Final = ("SELECT", "WITH", "INSERT", "UPDATE", "DELETE", "REPLACE")
-_OPAQUE_WORDS: Final = frozenset(
-    {"get_lock", "release_lock", "release_all_locks", "is_free_lock", "is_used_lock", "uuid_short"}
-    | {"information_schema", "performance_schema", "outfile", "dumpfile", "load_file"}
-)
+_EXPRESSION: Final = re.compile(r"(?m)^  .*?\b((?:DEFAULT|CHECK|GENERATED ALWAYS AS) .*)")
+"""In the definition of a table."""
 _OWN_STORAGE: Final = re.compile(r"\n\) ENGINE=(InnoDB|MyISAM|Aria|MEMORY)\b")
 """Tables of other engines may stand for further tables."""
 _FOREIGN_KEY: Final = re.compile(r"REFERENCES `(?P<parent>.+?)` \((?P<action>.*(?:CASCADE|SET NULL))?")
@@ -42,25 +41,41 @@ class Schema:
     def __init__(self, definitions: Mapping[SchemaObject, str]) -> None:
         self._definitions = definitions
         self._names = {item: split_words(item.table or item.name) for item in definitions}
+        self._bodies = {
+            item: " ".join(_EXPRESSION.findall(text)) if item.kind == "TABLE" else text
+            for item, text in definitions.items()
+        }
+        """The code that each object may run."""
+        self._all_names = set[str]().union(*(split_words(item.name) for item in definitions))
         self._foreign_keys = {
             item: list(_FOREIGN_KEY.finditer(text))
             for item, text in definitions.items()
             if item.kind == "TABLE"
         }
 
+    def list_unknown_functions(self, statement: Statement) -> set[str]:
+        reached, _ = self._reach(statement, split_words(statement.text))
+        texts = [statement.text, *(self._bodies[item] for item in reached)]
+        return {name for text in texts for name in list_unknown(text)} - self._all_names
+
     def find_footprint(self, statement: Statement) -> Footprint:
         words = split_words(statement.text)
-        reached = self._follow(words, may_write=False)
-        is_read = statement.is_read and not statement.locks_rows and all(map(self._only_reads, reached))
-        if not is_read:
-            reached = self._follow(words, may_write=True)
-        if words & _OPAQUE_WORDS or not all(map(self._has_own_storage, reached)):
+        reached, is_read = self._reach(statement, words)
+        if words & CONFLICTING or not all(map(self._has_own_storage, reached)):
             return UNKNOWN
         names = frozenset(item.name.lower() for item in reached if item.kind in ("TABLE", "SEQUENCE"))
         if is_read:
             return Footprint(reads=names)
         parents = (key["parent"].lower() for item in reached for key in self._foreign_keys.get(item, ()))
         return Footprint(reads=frozenset(parents), writes=names)
+
+    def _reach(self, statement: Statement, words: set[str]) -> tuple[set[SchemaObject], bool]:
+        """Return the objects that a statement can reach, and whether it only reads them."""
+        reached = self._follow(words, may_write=False)
+        is_read = statement.is_read and not statement.locks_rows and all(map(self._only_reads, reached))
+        if is_read and not re.search(r"\bDEFAULT ?\(", statement.code):  # that may advance a sequence
+            return reached, True
+        return self._follow(words, may_write=True), False
 
     def _follow(self, words: set[str], *, may_write: bool) -> set[SchemaObject]:
         """Return the objects that these words can reach, and add the words of their bodies."""
@@ -70,7 +85,9 @@ class Schema:
         }:
             reached |= found
             for item in found:
-                words |= split_words(item.name if item.kind == "TABLE" else self._definitions[item])
+                words |= split_words(item.name)
+                if may_write or item.kind != "TABLE":
+                    words |= split_words(self._bodies[item])
         return reached
 
     def _is_reached(self, item: SchemaObject, words: set[str], may_write: bool) -> bool:
@@ -93,13 +110,19 @@ class SharedSchema:
 
     def __init__(self, log: FootprintLog) -> None:
         self.log = log
-        self.schema: Schema | None = None
-        """None once a statement may have changed it."""
+        self._schema = Schema({})
+        self._may_have_changed = True
+
+    def begin_group(self, schema: Schema) -> None:
+        self._schema, self._may_have_changed = schema, False
 
     def find_footprint(self, statement: Statement) -> Footprint:
-        if statement.verb not in _KNOWN_VERBS or ";" in statement.code:
-            self.schema = None
-        return self.schema.find_footprint(statement) if self.schema and self.log.is_enabled else UNKNOWN
+        self._may_have_changed |= statement.verb not in _KNOWN_VERBS or ";" in statement.code
+        if not self.log.is_enabled:
+            return UNKNOWN
+        # If a handler defines more, its own statement has the calls in that.
+        self.log.unknown_functions |= self._schema.list_unknown_functions(statement)
+        return UNKNOWN if self._may_have_changed else self._schema.find_footprint(statement)
 
 
 class Tracker:

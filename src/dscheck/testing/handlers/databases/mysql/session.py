@@ -46,6 +46,12 @@ _MARIADB_LIMITS: Final = (
     "@@idle_transaction_timeout, @@idle_readonly_transaction_timeout, @@idle_write_transaction_timeout"
 )
 _MYSQL_LIMITS: Final = "@@max_execution_time / 1000, @@wait_timeout"
+_TIME_VARIABLE: Final = re.compile(r"(?<![\w@])(?:@@)?((?:\w+_)?timeout\w*|\w+_time) ?:?=")
+_KNOWN_TIME_VARIABLES: Final = frozenset(
+    {*_TIMEOUT_VARIABLES.values(), *re.findall(r"@@(\w+)", _MARIADB_LIMITS + _MYSQL_LIMITS)}
+    | {"interactive_timeout", "long_query_time", "net_read_timeout", "net_write_timeout"}
+)
+"""The relay follows those of the first line. The others end no wait and no idle session."""
 _SAFE_TIMEOUT: Final = 50
 _REAL_TIMEOUT: Final = 999_983
 """The server gets this in place of a timeout below `_SAFE_TIMEOUT`, which then expires in virtual time."""
@@ -159,6 +165,9 @@ class MysqlSession(Session):
     def take_output(self) -> bytes:
         output, self._output = self._output, bytearray()
         return bytes(output)
+
+    def list_unknown_timeouts(self) -> list[str]:
+        return sorted(self._time_variables - _KNOWN_TIME_VARIABLES)
 
     def check_idle_time(self, seconds: float) -> bool:
         limits = self.limits
@@ -291,8 +300,11 @@ class MysqlSession(Session):
             target.read_reply(None)  # until it has stopped, the server may still list it as blocked
             target.is_paused &= not target.sleep
         elif (
-            statement.verb == "SET" and not statement.is_write and re.search(r"_TIME(OUT)?\b", statement.code)
+            statement.verb == "SET"
+            and not statement.is_write
+            and re.search(r"TIMEOUT|_TIME\b", statement.code)
         ):
+            self._time_variables.update(_TIME_VARIABLE.findall(statement.code.lower()))
             self._take_over_timeouts()
         elif name := statement.find_name("CREATE TEMPORARY TABLE"):
             self._temporary_tables.add(name)
@@ -306,6 +318,8 @@ class MysqlSession(Session):
         self._may_hold_names = False
         self._prepared: dict[int, Prepared] = {}
         self._temporary_tables: set[str] = set()
+        self._time_variables: set[str] = set()
+        """Those that the client has set."""
 
     def _log_in(self, payload: bytes) -> Request | None:
         """Return the request that resets the session, if this completes a change of the user."""

@@ -53,7 +53,7 @@ class MariadbStore(SqlServerStore):
 
     def enable_footprints(self) -> None:
         super().enable_footprints()
-        self._schema.schema = self._snapshot.read_schema()
+        self._schema.begin_group(self._snapshot.read_schema())
 
     def skip_ids(self) -> None:
         has_transactions = any(session.may_hold_tables for session in self._list_sessions())

@@ -15,6 +15,7 @@ backend, and whose replies the client does not get.
 * `prepared`: follows prepared statements and portals.
 * `exchange`: one request, with its timeouts.
 * `footprints`: asks the server what a statement has touched.
+* `functions`: finds the functions that a footprint does not cover.
 * `routines`: adds pauses to PL/pgSQL.
 * `blocking`: finds blocked backends and deadlocks.
 * `statements`: splits and classifies SQL.

@@ -51,7 +51,7 @@ class Backend:
         """Those that the server has reported at the login."""
         self.is_reusable = True
         self.has_timeouts = False
-        """Whether `lock_timeout` or `statement_timeout` may be set."""
+        """Whether `lock_timeout`, `statement_timeout` or `transaction_timeout` may be set."""
         self.is_busy = False
         self.is_paused = False
         """Whether it is busy, but waits for its turn: at a pause, or in a sleep."""

@@ -10,13 +10,14 @@ from __future__ import annotations
 import re
 from collections.abc import Generator, Sequence
 from functools import partial
+from math import inf
 from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Trait
 from dscheck.testing.handlers.databases.footprints import SNAPSHOT, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.postgres.backend import HIDDEN_NAME, Backend
-from dscheck.testing.handlers.databases.postgres.exchange import Exchange, parse_duration
+from dscheck.testing.handlers.databases.postgres.exchange import TRANSACTION_TIMEOUT, Exchange, read_timeout
 from dscheck.testing.handlers.databases.postgres.footprints import Tracker
 from dscheck.testing.handlers.databases.postgres.messages import (
     SYNC,
@@ -60,7 +61,7 @@ _LOCKS_UNCOUNTED: Final = (
     r"^(truncate|lock)\b.*,|\bfor (no key |key )?(update|share)\b[^(]*\)|\( ?(update|delete)\b"
 )
 """A statement whose count of rows does not show how much it locks."""
-_TIMEOUTS: Final = re.compile(r"(?i)(lock|statement)_timeout")
+_TIMEOUTS: Final = re.compile(r"(?i)(lock|statement|transaction)_timeout")
 _CUSTOM_SETTING: Final = re.compile(r"""(?i)(\bset\s+(local\s+|session\s+)?"?|set_config\s*\(\s*')\w+"?\.""")
 """Such a setting stays defined even after `DISCARD ALL`."""
 
@@ -257,7 +258,7 @@ class Conversation:
         statement = portal.prepared.statement
         self._require_allowed(statement.sql)
         exchange = Exchange(self._server, self.backend, messages, portal.text.strip())
-        exchange.columns = portal.columns
+        exchange.columns, exchange.get_transaction_age = portal.columns, lambda: self._transaction.seconds
         if self._is_step(statement):
             exchange.is_step, exchange.traits = True, self._list_traits(statement)
             exchange.before = partial(self._begin_step, statement)
@@ -282,6 +283,8 @@ class Conversation:
         if not self._transaction.has_steps:
             self._tracker.begin_transaction()
         self._transaction.begin_step(self.backend)
+        if (log := self._server.footprints).is_enabled:
+            log.unknown_functions |= self._server.functions.list_unknown(statement.sql)
         if self._is_observed(statement):
             self._tracker.prepare()
 
@@ -377,17 +380,29 @@ class Conversation:
         output, self._output = self._output, []
         return output + self._take_announcements() if self._is_ready else output
 
+    def pass_time(self, seconds: float) -> None:
+        if self._transaction.is_block or not self._is_ready:
+            self._transaction.seconds += seconds
+
+    def list_unknown_timeouts(self) -> list[str]:
+        return [name for name in self._server.unknown_timeouts if self._read_idle_timeout(name) < inf]
+
     def check_idle_time(self, seconds: float) -> bool:
-        is_block = self._transaction.is_block
-        if not self._is_ready or self._transaction.has_failed:
-            return False
-        name = "idle_in_transaction_session_timeout" if is_block else "idle_session_timeout"
-        limit = parse_duration(*self.backend.run_hidden(f"SHOW {name}"))
-        self.backend.run([SYNC])
-        if is_block and 0 < limit <= seconds:
-            self._output.append(_IDLE_ERROR)
+        if not self._transaction.is_block:
+            return self._read_idle_timeout("idle_session_timeout") <= seconds
+        idle_left = self._read_idle_timeout("idle_in_transaction_session_timeout") - seconds
+        total_left = self._read_idle_timeout("transaction_timeout") - self._transaction.seconds
+        if min(idle_left, total_left) <= 0:
+            self._output.append(_IDLE_ERROR if idle_left < total_left else TRANSACTION_TIMEOUT)
             raise EOFError
-        return 0 < limit <= seconds
+        return False
+
+    def _read_idle_timeout(self, name: str) -> float:
+        if not self._is_ready or self._transaction.has_failed:
+            return inf
+        seconds = read_timeout(self._server, self.backend, name)
+        self.backend.run([SYNC])
+        return seconds
 
     def note_close(self) -> None:
         self._server.footprints.add(

@@ -32,6 +32,9 @@ from dscheck.testing.handlers.databases.sessions import Request
 
 _CANCELED: Final = "57014"
 _DEADLOCK: Final = build_error("40P01", "deadlock detected")
+TRANSACTION_TIMEOUT: Final = build_error(
+    "25P04", "terminating connection due to transaction timeout", "FATAL"
+)
 _TIMEOUT_ERRORS: Final = {
     "statement_timeout": build_error(_CANCELED, "canceling statement due to statement timeout"),
     "lock_timeout": build_error("55P03", "canceling statement due to lock timeout"),
@@ -48,6 +51,12 @@ def parse_duration(setting: str) -> float:
     return int(match[1]) * _UNIT_SECONDS[match[2]] if match else 0
 
 
+def read_timeout(server: Server, backend: Backend, name: str) -> float:
+    """Return a session's timeout in seconds. It is infinite if it is off, or the server is too old for it."""
+    seconds = parse_duration(*backend.run_hidden(f"SHOW {name}")) if name in server.timeouts else 0
+    return seconds or inf
+
+
 class Exchange(Request):
     """After a pause or a sleep, the same exchange is the next request."""
 
@@ -59,13 +68,17 @@ class Exchange(Request):
         """Runs hidden statements when the request's turn has come."""
         self.find_footprint: Callable[[Exchange], Footprint] | None = None
         """It is called if the request has succeeded in a single step."""
+        self.get_transaction_age: Callable[[], float] = lambda: 0.0
         self.suspends_timeouts = self.may_write = False
         self.is_canceled = False
         self.replies: list[Message] = []
         self.has_failed = False
         self._server, self._backend, self._messages = server, backend, messages
         self._timeouts: dict[str, float] = {}
-        self._lock_timeout: float | None = None
+        self._lock_timeout = inf
+        self._transaction_timeout = inf
+        self._time_left = inf
+        """Of `_transaction_timeout`, at the start of this step."""
         self._is_blocked = False
         self._pauses = 0
         self._next_text = ""
@@ -77,6 +90,7 @@ class Exchange(Request):
         backend, routines = self._backend, self._server.routines
         self._sent_at = monotonic()
         if backend.is_paused:
+            self._time_left = self._transaction_timeout - self.get_transaction_age()
             self._resume()
             return
         if self.before:
@@ -116,7 +130,10 @@ class Exchange(Request):
         for name, value in zip(_TIMEOUT_ERRORS, values, strict=True):
             if seconds := parse_duration(value):
                 self._timeouts[name] = seconds
-        self._lock_timeout = min(self._timeouts.values(), default=None)
+        # This one stays on: the server would start its timer again when it is restored.
+        self._transaction_timeout = read_timeout(self._server, self._backend, "transaction_timeout")
+        self._time_left = self._transaction_timeout - self.get_transaction_age()
+        self._lock_timeout = min([inf, *self._timeouts.values()])
         if "lock_timeout" in self._timeouts and self._may_catch_errors():
             self._timeouts.clear()
         for name in self._timeouts:
@@ -135,7 +152,8 @@ class Exchange(Request):
                 self._interrupt(None)
             elif blockers and not is_running:
                 if self._stays_blocked(blockers, monotonic() - started):
-                    self._is_blocked, self.timeout = True, self._lock_timeout
+                    timeout = min(self._lock_timeout, self._time_left)
+                    self._is_blocked, self.timeout = True, None if timeout == inf else timeout
                     if self.is_scheduled and self._may_have_unseen_timeout():
                         self.traits |= {Trait.UNSEEN_TIMEOUT}
                     return False
@@ -162,7 +180,7 @@ class Exchange(Request):
         if self._sleep and not backend.is_paused and not backend.error:
             has_slept = not backend.is_busy and monotonic() - self._sent_at > self._sleep
             backend.is_paused = has_slept or blocking.is_sleeping(self._server, backend.pid)
-            self.timeout = min(self._sleep, self._timeouts.get("statement_timeout", inf))
+            self.timeout = min(self._sleep, self._timeouts.get("statement_timeout", inf), self._time_left)
         return backend.is_paused
 
     def _reaches_pause(self) -> bool:
@@ -203,7 +221,10 @@ class Exchange(Request):
         if self._backend.is_paused and self.timeout == self._sleep:
             self._next_text = ""
             return
-        if not self._is_blocked:
+        if self.timeout == self._time_left:
+            self._server.terminate(self._backend)
+            self._backend.replies = [TRANSACTION_TIMEOUT]
+        elif not self._is_blocked:
             self._interrupt(_TIMEOUT_ERRORS["statement_timeout"])
         elif self._timeouts:
             self._interrupt(_TIMEOUT_ERRORS[min(self._timeouts, key=self._timeouts.__getitem__)])

@@ -53,7 +53,7 @@ _NAME: Final = "CASE WHEN prorettype = 'trigger'::regtype THEN '' ELSE proname E
 _SELECT_WITH_TIMEOUTS: Final = f"""
     SELECT {_NAME} FROM pg_proc WHERE oid >= {FIRST_USER_OID}
     AND concat(proconfig, regexp_replace(prosrc, '{_CODE}.*?END IF;', '', 'g'))
-        ~* '(?<!current_setting\\(.)(lock|statement)_timeout'"""
+        ~* '(?<!current_setting\\(.)(lock|statement|transaction)_timeout'"""
 _CLOCK: Final = SERVER_TIME.replace(r"\b", r"\y")
 _SELECT_WITH_CLOCK: Final = f"""
     SELECT proname FROM pg_proc WHERE oid >= {FIRST_USER_OID} AND probin IS NULL

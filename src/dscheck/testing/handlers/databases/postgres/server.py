@@ -21,6 +21,7 @@ from dscheck.recording.systems.databases.postgres import Postgres
 from dscheck.testing.handlers.databases.footprints import FootprintLog
 from dscheck.testing.handlers.databases.postgres.backend import Backend, ServerError
 from dscheck.testing.handlers.databases.postgres.footprints import Catalog
+from dscheck.testing.handlers.databases.postgres.functions import Functions
 from dscheck.testing.handlers.databases.postgres.messages import SYNC, Message, Sent, build_parse, read_error
 from dscheck.testing.handlers.databases.postgres.routines import Routines
 
@@ -51,6 +52,16 @@ _CLIENT_DEFAULTS: Final = "-c max_parallel_workers_per_gather=0"
 _SELECT_BUILT_IN_NAMES: Final = """
     SELECT proname FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace
     UNION SELECT word FROM pg_get_keywords() WHERE catcode <> 'U' OR word IN ('by', 'filter', 'over')"""
+_SELECT_TIMEOUTS: Final = """
+    SELECT name FROM pg_settings WHERE name LIKE '%timeout%'
+    AND context IN ('user', 'superuser', 'backend')"""
+_STATEMENT_TIMEOUTS: Final = ("statement_timeout", "lock_timeout", "transaction_timeout")
+"""Those that can end a statement."""
+_KNOWN_TIMEOUTS: Final = frozenset(
+    {*_STATEMENT_TIMEOUTS, "idle_in_transaction_session_timeout", "idle_session_timeout", "deadlock_timeout"}
+    | {"tcp_user_timeout", "wal_receiver_timeout", "wal_sender_timeout"}
+)
+"""The relay follows those of the first line. The others are for broken networks and for replication."""
 _MAX_IDLE_BACKENDS: Final = 8
 _OLDEST_VERSION: Final = 14
 
@@ -75,13 +86,20 @@ class Server:
             self.user: str = info.user
             self._options: str = info.options
             self._node = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}
+            self.timeouts = frozenset(name for (name,) in connection.execute(_SELECT_TIMEOUTS))
+            """The names of those that a session can have."""
             connection.execute(f"CREATE DATABASE {self.database}")
         cleanup.callback(self._drop_database)
         self.admin = cleanup.enter_context(closing(self._open_backend(_ADMIN_SETTINGS)))
         """The backend for dscheck's own statements."""
         cleanup.callback(self.retire_backends)
         self.routines, self.catalog = Routines(self.admin), Catalog(self.admin)
+        self.functions = Functions(self.admin)
         self.built_in_names = frozenset(self.admin.query(_SELECT_BUILT_IN_NAMES))
+
+    @property
+    def unknown_timeouts(self) -> list[str]:
+        return sorted(self.timeouts - _KNOWN_TIMEOUTS)
 
     def _connect(self, **options: Any) -> Any:
         if self.is_private:  # the environment may describe another server
@@ -113,7 +131,8 @@ class Server:
                 {name: value for name, value in reported.items() if value is not None},
             )
             os.dup2(null.fileno(), connection.fileno())  # libpq would send Terminate when it is closed
-        backend.has_timeouts = backend.query("SHOW lock_timeout", "SHOW statement_timeout") != ["0", "0"]
+        timeouts = backend.query(*(f"SHOW {name}" for name in _STATEMENT_TIMEOUTS if name in self.timeouts))
+        backend.has_timeouts = set(timeouts) != {"0"}
         return backend
 
     def acquire(self, parameters: Mapping[str, str]) -> Backend:
@@ -138,14 +157,14 @@ class Server:
             backend.send([Message(Sent.COPY_FAIL, b"\0")])
         backend.is_paused = False
         if backend.is_busy:
-            self._terminate(backend)
+            self.terminate(backend)
             return
         try:
             if not backend.is_idle:
                 backend.query("ROLLBACK")
             backend.query("DISCARD ALL")
         except ServerError:  # such as the client's statement_timeout
-            self._terminate(backend)
+            self.terminate(backend)
             return
         if not backend.is_reusable:
             backend.close()
@@ -164,7 +183,7 @@ class Server:
         while is_running and not backend.wait(1):
             is_running = self.admin.query(f"{query} FROM pg_stat_get_activity({backend.pid})") == ["t"]
 
-    def _terminate(self, backend: Backend) -> None:
+    def terminate(self, backend: Backend) -> None:
         self.admin.query(f"SELECT pg_terminate_backend({backend.pid})")
         while backend.wait() and not backend.is_closed:  # its socket stays open until the process exits
             backend.send([SYNC])

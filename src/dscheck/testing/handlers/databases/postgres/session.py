@@ -57,6 +57,13 @@ class PostgresSession(Session):
         self._output.clear()
         return output + encode(self.conversation.take_output()) if self.conversation else output
 
+    def pass_time(self, seconds: float) -> None:
+        if self.conversation:
+            self.conversation.pass_time(seconds)
+
+    def list_unknown_timeouts(self) -> list[str]:
+        return self.conversation.list_unknown_timeouts() if self.conversation else []
+
     def check_idle_time(self, seconds: float) -> bool:
         return bool(self.conversation and self.conversation.check_idle_time(seconds))
 

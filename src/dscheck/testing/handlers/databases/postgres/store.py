@@ -139,6 +139,11 @@ class PostgresStore(SqlServerStore):
                 )
             return self._data.read()
 
+    def enable_footprints(self) -> None:
+        super().enable_footprints()
+        with self._administer("read"):
+            self._server.functions.read_definitions()
+
     @simplification("the victim of a deadlock is the statement that waits last")
     def _chooses_last_waiter(self) -> bool:
         """The victim of a deadlock can be any of its transactions."""

@@ -24,6 +24,8 @@ class Transaction:
         self.has_statements = False
         self.has_steps = False
         self.may_have_written = False
+        self.seconds = 0.0
+        """The virtual time since its beginning."""
         self._has_snapshot = False
         self._settings: list[str] = []
 

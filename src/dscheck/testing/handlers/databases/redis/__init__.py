@@ -2,6 +2,7 @@
 
 * `protocol`: reads and writes RESP 2 and 3.
 * `commands`: which commands are steps or can block, and their text in reports.
+* `known`: the commands whose keys and timers are known.
 * `footprints`: asks the server which keys a command uses.
 * `keys`: saves, reads and ages the data.
 * `clock`: translates the times in commands and replies.

@@ -10,7 +10,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from dscheck.testing.handlers.databases.redis.commands import EVAL, add_prelude, get_name
+from dscheck.testing.handlers.databases.redis.commands import EVAL, WITH_EXPIRY_OPTION, add_prelude, get_name
+from dscheck.testing.handlers.databases.redis.known import list_unknown_timers
 
 _PRELUDE: Final = b"""
 local redis = (function(offset)
@@ -56,7 +57,7 @@ local redis = (function(offset)
             words[index] = string.format('%d-0', now)
         end
     end
-    local first_option = {SET = 4, GETEX = 3, HSETEX = 3, HGETEX = 3}
+    local first_option = {SET = 4, GETEX = 3, MSETEX = 3, INCREX = 3, HSETEX = 3, HGETEX = 3}
     local function translate(call) return function(...)
         local words = {...}
         local name = string.upper(words[1])
@@ -72,7 +73,8 @@ local redis = (function(offset)
         elseif string.find(name, '^H?P?EXPIREAT$') or name == 'RESTORE' and find(words, 5, {ABSTTL = 1}) then
             move_back(words, 1, 3)
         elseif first_option[name] or name == 'XCLAIM' then
-            local index = find(words, first_option[name] or 7, {EXAT = 1, PXAT = 1, TIME = 1})
+            local values = name == 'MSETEX' and 2 * (tonumber(words[2]) or 0) or 0
+            local index = find(words, (first_option[name] or 7) + values, {EXAT = 1, PXAT = 1, TIME = 1})
             if index then move_back(words, index, index + 1) end
         elseif name == 'XADD' and #words > 2 then
             generate_id(words)
@@ -86,7 +88,6 @@ local server = redis;
 """The offset is the script's last argument. In its source, each offset would fill the server's cache."""
 _RUN_COMMAND: Final = b"return redis.pcall(unpack(ARGV))"
 _HAS_TIME: Final = re.compile(r"TIME|H?P?EXPIRE(AT|TIME)|RESTORE|XADD|XCLAIM")
-_MAY_HAVE_TIME: Final = ("SET", "GETEX", "HSETEX", "HGETEX")
 _LEAVES_IDLE: Final = ("OBJECT", "XINFO", "XPENDING", "XACK", "EXISTS", "TYPE", "TTL", "PTTL", "WATCH")
 _CONSUMER_TIMES: Final = re.compile(
     rb"(name\r\n\$\d+\r\n(.*?)\r\n\$7\r\npending\r\n:\d+\r\n\$4\r\nidle\r\n:)(\d+)", re.DOTALL
@@ -103,17 +104,21 @@ class Clock:
         """The milliseconds by which the server's clock is behind."""
         self.has_shown_real_time = False
         """Whether a client may have got a time that was not translated."""
+        self.unknown_timers: set[str] = set()
+        """The commands since the last `reset` that may have a timer which does not follow."""
         self._used_at: dict[bytes, int] = {}
         """For each word that may be a key or a consumer, the offset at its last use."""
         self._has_timed_function = False
 
     def reset(self) -> None:
         self.offset = 0
+        self.unknown_timers.clear()
         self._used_at.clear()
 
     def translate(self, words: list[bytes], *, is_queued: bool) -> list[bytes]:
         """Return the command to send in place of a client's."""
         name = get_name(words)
+        self.unknown_timers |= list_unknown_timers(words)
         if name == "FUNCTION":
             self._has_timed_function |= bool(_TIME_IN_FUNCTION.search(words[-1]))
         if not self.offset:
@@ -121,7 +126,9 @@ class Clock:
         if name not in _LEAVES_IDLE:
             self._used_at.update(dict.fromkeys(words, self.offset))
         self.has_shown_real_time |= self._shows_real_time(name, words, is_queued=is_queued)
-        has_deadline = name in _MAY_HAVE_TIME and any(word.upper() in (b"EXAT", b"PXAT") for word in words)
+        has_deadline = name in WITH_EXPIRY_OPTION and any(
+            word.upper() in (b"EXAT", b"PXAT") for word in words
+        )
         if has_deadline or _HAS_TIME.fullmatch(name):
             words = [b"EVAL", _RUN_COMMAND, b"0", *words]
         elif name not in EVAL or len(words) < 3:

@@ -14,6 +14,7 @@ SUBSCRIPTIONS: Final = frozenset(
 )
 EVAL: Final = ("EVAL", "EVAL_RO")
 EVALSHA: Final = ("EVALSHA", "EVALSHA_RO")
+WITH_EXPIRY_OPTION: Final = ("SET", "GETEX", "MSETEX", "INCREX", "HSETEX", "HGETEX")
 UNSUPPORTED: Final = frozenset(
     {"MONITOR", "SYNC", "PSYNC", "REPLICAOF", "SLAVEOF", "FAILOVER", "MIGRATE", "SHUTDOWN"}
     | {"CLIENT REPLY", "CLIENT PAUSE", "CLIENT TRACKING", "SCRIPT DEBUG"}
@@ -44,8 +45,8 @@ def is_step(name: str) -> bool:
 def sets_time_to_live(words: list[bytes]) -> bool:
     name = get_name(words)
     if name in EVAL:
-        return bool(re.search(rb"(?i)['\"](p?expire(at)?|p?setex|[ep]x(at)?)['\"]", b" ".join(words[1:2])))
-    if name in ("SET", "GETEX"):
+        return bool(re.search(rb"(?i)['\"](h?p?expire(at)?|p?setex|[ep]x(at)?)['\"]", b" ".join(words[1:2])))
+    if name in WITH_EXPIRY_OPTION:
         return any(word.upper() in (b"EX", b"PX", b"EXAT", b"PXAT") for word in words[2:])
     return bool(re.fullmatch("H?P?EXPIRE(AT)?|P?SETEX", name))
 

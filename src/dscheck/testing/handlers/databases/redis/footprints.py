@@ -6,12 +6,9 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
+from dscheck.testing.handlers.databases.redis.known import ON_NAMED_KEYS
 from dscheck.testing.handlers.databases.redis.protocol import Connection
 
-_USE_OTHER_KEYS: Final = frozenset(
-    {b"eval", b"eval_ro", b"evalsha", b"evalsha_ro", b"fcall", b"fcall_ro", b"sort", b"sort_ro"}
-)
-"""Scripts and patterns can reach keys that the command does not name. So can the commands of modules."""
 _READING_CONNECTION_COMMANDS: Final = frozenset({b"watch"})
 
 
@@ -22,14 +19,14 @@ class Commands:
 
     def find_footprint(self, words: list[bytes]) -> Footprint:
         name = words[0].lower()
-        if name in _USE_OTHER_KEYS:
+        if name.upper().decode(errors="replace") not in ON_NAMED_KEYS:
             return UNKNOWN
         try:
             keys = frozenset(self._admin.call("COMMAND", "GETKEYS", *words))
             flags = self._read_flags(name)
-        except DscheckError:  # it has no keys, as `SCAN` and `FLUSHDB`, or the account may not use `COMMAND`
+        except DscheckError:  # it is malformed, or the account may not use `COMMAND`
             return UNKNOWN
-        if not keys or "module" in flags:
+        if not keys:
             return UNKNOWN
         is_read = "readonly" in flags or name in _READING_CONNECTION_COMMANDS
         return Footprint(reads=keys) if is_read else Footprint(writes=keys)

@@ -16,6 +16,7 @@ from dscheck.testing.handlers.databases.redis import commands
 from dscheck.testing.handlers.databases.redis.clock import Clock
 from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
+from dscheck.testing.handlers.databases.redis.known import ON_CONNECTION
 from dscheck.testing.handlers.databases.redis.protocol import Connection, Error, Message, take_message
 from dscheck.testing.handlers.databases.sessions import Request, Session
 
@@ -246,6 +247,8 @@ class _Command(Request):
         session, guard = self._session, self._session.server.guard
         if self.is_step:
             self.footprint = session.find_footprint(self)
+        elif session.queue is None and self.name not in ON_CONNECTION:
+            session.server.footprints.add(UNKNOWN)
         self.sent_words = session.server.clock.translate(self.sent_words, is_queued=session.queue is not None)
         with guard.adopt_new_keys() if guard and self._runs_script else nullcontext():
             session.connection.send(self.sent_words)

@@ -35,6 +35,7 @@ class RedisStore(RelayedStore):
         guard = self._server.guard
         self._keys = Keys(self._server.admin, [guard.number] if guard else range(16))
         self._saved: list[bytes] = []
+        self._saved_timers: set[str] = set()
         self._pending_milliseconds = 0.0
         port = get_relay().listen(self, self._create_session, cleanup)
         return f"redis://:{self._server.password}@{HOST}:{port}/{guard.number if guard else 0}"
@@ -43,7 +44,7 @@ class RedisStore(RelayedStore):
         for session in self._list_sessions():
             session.save()
         self._server.clock.has_shown_real_time = False
-        self._saved = self._keys.dump()
+        self._saved, self._saved_timers = self._keys.dump(), set(self._server.clock.unknown_timers)
         if not self._server.guard:
             with suppress(DscheckError):  # Redis 6 has no functions
                 functions = self._server.admin.call("FUNCTION", "DUMP")
@@ -54,6 +55,9 @@ class RedisStore(RelayedStore):
         if guard := self._server.guard:
             guard.require_own_keys()
         self._server.admin.call_all([encode(["FLUSHDB" if guard else "FLUSHALL"]), *self._saved])
+        if self._server.clock.offset:
+            for name in self._saved_timers | self._server.clock.unknown_timers:
+                self.note(Trait.UNKNOWN_TIMER, name)
         self._server.clock.reset()
         self._pending_milliseconds = 0.0
 
