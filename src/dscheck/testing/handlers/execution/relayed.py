@@ -156,7 +156,7 @@ class RelayScheduler(RequestScheduler):
         if not (request := link.request):
             return False
         try:
-            step = self.begin_step(thread, link, request.text)
+            step = self.begin_step(thread, link, request.text, link.ports[0])
             with self._relay.lock():
                 has_ended = link.poll()
             if not has_ended and not step.wait(lambda: link.request is None, request.timeout):

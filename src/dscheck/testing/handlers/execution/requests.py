@@ -93,7 +93,8 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self._options: Sequence[ScheduledThread] = ()
         """Those of the last `_list_runnable`. There are none for a thread that follows the last choice."""
         self._polling = PollingDetector(patience)
-        self._early_locations: dict[ScheduledThread, tuple[str, Hashable]] = {}
+        self._sent_from: dict[int, tuple[str, Hashable]] = {}
+        """By the port of a client, the location and the call sites of its last message."""
         self._place = ""
         self._has_preempted = False
         self._refusals = 0
@@ -116,16 +117,16 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         for store in self._stores:
             store.footprints.is_enabled = False
 
-    def locate_next_request(self, thread: ScheduledThread) -> None:
-        """Note the source line of a request whose thread may have gone on by the time that it arrives."""
+    def note_sender(self, thread: ScheduledThread, port: int) -> None:
+        """Locate a request now. Unless the thread waits for the reply, it has gone on when that arrives."""
         if self.is_in_group:
-            self._early_locations[thread] = self._locate(thread)
+            self._sent_from[port] = self._locate(thread)
 
-    def begin_step(self, thread: ScheduledThread, connection: Connection, text: str) -> Step:
+    def begin_step(self, thread: ScheduledThread, connection: Connection, text: str, port: int = 0) -> Step:
         self._require_alive(thread)
         event = Event(self.active, text, store=connection.store)
         if self.is_in_group:
-            event.location, event.call_sites = self._early_locations.pop(thread, None) or self._locate(thread)
+            event.location, event.call_sites = self._sent_from.get(port) or self._locate(thread)
             self._place = event.location
             self._wait_for_turn(thread, (event.call_sites, event.location))
             if self._pick_fault([Fault.CRASH]):

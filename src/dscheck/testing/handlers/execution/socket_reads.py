@@ -1,26 +1,23 @@
 """Lets other handlers run while one blocks on a socket: for a published message, or for a program's response.
 
-The relay cannot see such a wait.
+The relay cannot see such a wait, nor the source line from which a request was sent.
 """
 
 from __future__ import annotations
 
-import re
 import socket
 from _thread import get_ident
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
 from select import select
-from typing import Any, Final
+from typing import Any
 from unittest.mock import patch
 
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from dscheck.testing.handlers.programs.program import Program, find_program_at, running_programs
-
-_SUBSCRIPTION: Final = re.compile(rb"(?i)\*\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n")
 
 
 @contextmanager
@@ -37,8 +34,8 @@ def schedule_socket_reads(scheduler: ProgramScheduler) -> Iterator[None]:
         return scheduled_read
 
     def send_all(client: socket.socket, data: bytes, flags: int = 0) -> None:
-        if (thread := ScheduledThread.running.get(get_ident())) and _SUBSCRIPTION.match(data):
-            scheduler.locate_next_request(thread)  # drivers do not wait for the reply to this one
+        if (thread := ScheduledThread.running.get(get_ident())) and _is_at_relay(client):
+            scheduler.note_sender(thread, client.getsockname()[1])
         original_send_all(client, data, flags)
 
     original_send_all = socket.socket.sendall
@@ -49,6 +46,12 @@ def schedule_socket_reads(scheduler: ProgramScheduler) -> Iterator[None]:
         sendall=send_all,
     ):
         yield
+
+
+def _is_at_relay(client: socket.socket) -> bool:
+    with suppress(OSError):
+        return client.family == socket.AF_INET and client.getpeername()[1] in get_relay().ports
+    return False
 
 
 def _is_subscriber(client: socket.socket) -> bool:
