@@ -1,7 +1,9 @@
 """The reduction must reach every outcome that the search with every switch reaches."""
 
 import re
+import sqlite3
 import threading
+from contextlib import closing
 from functools import partial
 from random import Random
 from unittest.mock import Mock
@@ -21,6 +23,7 @@ COMMON_SCHEMA = [
     "CREATE TABLE parent (id int PRIMARY KEY, n int)",
     "CREATE TABLE child (id int, n int, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)",
     "CREATE TABLE log (id int, n int)",
+    "CREATE TABLE settings (id int, n int)",
     "INSERT INTO a VALUES (1, 0), (2, 0)",
     "INSERT INTO b VALUES (1, 0)",
     "INSERT INTO parent VALUES (1, 0), (2, 0)",
@@ -44,6 +47,8 @@ SCHEMAS = {
     "mariadb": [
         "CREATE TRIGGER audit AFTER UPDATE ON parent FOR EACH ROW INSERT INTO log VALUES (1, new.n)",
         "CREATE FUNCTION count_b() RETURNS int READS SQL DATA RETURN (SELECT count(*) FROM b)",
+        "CREATE SEQUENCE numbers",
+        *(f"CREATE TABLE {name} (n int DEFAULT NEXT VALUE FOR numbers)" for name in ("bills", "refunds")),
     ],
     "postgres": [
         "CREATE RULE audit AS ON UPDATE TO parent DO ALSO INSERT INTO log VALUES (1, new.n)",
@@ -55,6 +60,7 @@ SCHEMAS = {
            EXCEPTION WHEN no_data_found THEN RETURN 0; END $$""",
         "CREATE TABLE late (id int REFERENCES parent DEFERRABLE INITIALLY DEFERRED)",
         "CREATE SEQUENCE numbers",
+        *(f"CREATE TABLE {name} (n int DEFAULT nextval('numbers'))" for name in ("bills", "refunds")),
     ],
 }
 LOCKING_READS = ["SELECT n FROM a WHERE id = 1 FOR UPDATE", "SELECT id FROM a FOR UPDATE SKIP LOCKED"]
@@ -104,6 +110,12 @@ def skip_single_preemptions(monkeypatch):
     )
 
 
+def use_reduction_alone(monkeypatch):
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._FEW_SCHEDULES", 0)
+    skip_single_preemptions(monkeypatch)
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 5_000)
+
+
 def compare_searches(db, create_handlers, read_data, monkeypatch):
     outcomes = set()
 
@@ -113,9 +125,7 @@ def compare_searches(db, create_handlers, read_data, monkeypatch):
     full = passes(body, db, compare=False, preemptions=99, allow_vacuous=True)
     expected = set(outcomes)
     outcomes.clear()
-    monkeypatch.setattr("dscheck.testing.handlers.exploration._FEW_SCHEDULES", 0)
-    skip_single_preemptions(monkeypatch)
-    monkeypatch.setattr("dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 5_000)
+    use_reduction_alone(monkeypatch)
     reduced = passes(body, db, compare=False, allow_vacuous=True)
     assert COMPLETE in full
     assert COMPLETE in reduced
@@ -152,6 +162,73 @@ def test_generated_scripts_have_the_same_outcomes(sql_database, seed, monkeypatc
     lengths = random.choice([(2, 2), (2, 3), (1, 3)])
     scripts = [generate_script(random, kind, value, length) for value, length in enumerate(lengths, 1)]
     compare_scripts(db, scripts, monkeypatch)
+
+
+READS = [one for one in COMMON_STATEMENTS if re.fullmatch("SELECT .* FROM (a|b|total)", one)]
+WRITES = [one for one in COMMON_STATEMENTS if re.match("UPDATE [ab] ", one)]
+"""An error or a trigger may conflict with all, which would leave too many schedules in long handlers."""
+MEMORY_OPERATIONS = ["remember", "recall"]
+NUMBERED_ROWS = [f"INSERT INTO {name} VALUES (DEFAULT) RETURNING n" for name in ("bills", "refunds")]
+
+
+def generate_long_script(random, kind, value, *, uses_memory):
+    """Return ten or more statements. Most are reads without a conflict, which may repeat."""
+    script = [random.choice(statements).format(value=value) for statements in (READS, WRITES, READS + WRITES)]
+    random.shuffle(script)
+    if kind != "sqlite" and random.random() < 0.5:
+        script = ["BEGIN", *script[:2], "COMMIT", script[2]]
+    extras = [f"SELECT n FROM settings WHERE id = {random.choice([0, 0, 0, 1])}" for _ in range(7)]
+    if kind != "sqlite":
+        extras.append(random.choice(NUMBERED_ROWS))
+    for extra in extras + (MEMORY_OPERATIONS if uses_memory else []):
+        script.insert(random.randint(0, len(script)), extra)
+    return script
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("sql_database", "seed"),
+    [
+        *(("sqlite", seed) for seed in range(3)),
+        *(pytest.param("postgres", seed, marks=pytest.mark.server) for seed in range(3)),
+        pytest.param("mariadb", 0, marks=pytest.mark.server),
+    ],
+    indirect=["sql_database"],
+)
+def test_long_generated_handlers_lose_no_outcome(sql_database, seed, monkeypatch):
+    """They have millions of schedules, so the search with every switch is bounded."""
+    (kind, db), random, uses_memory = sql_database, Random(seed), seed % 3 == 2
+    scripts = [generate_long_script(random, kind, value, uses_memory=uses_memory) for value in (1, 2)]
+    outcomes = set()
+
+    def handle(script, memory):
+        with connect(db) as run:
+            operations = {"remember": partial(memory.append, scripts.index(script)), "recall": memory.copy}
+            return [operations.get(line, partial(run, line))() for line in script]
+
+    def body():
+        memory = []
+        results = concurrently(*(partial(handle, script, memory) for script in scripts))
+        with connect(db) as run:
+            outcomes.add(repr([results, [run(f"SELECT * FROM {table}") for table in TABLES]]))
+
+    if not uses_memory:
+        skip_single_preemptions(monkeypatch)
+    monkeypatch.setattr(
+        "dscheck.testing.handlers.exploration._DATABASE_SCHEDULES", 100 if uses_memory else 300
+    )
+    summary = passes(body, db, compare=False, accept="unfinished-preemptions")
+    found = set(outcomes)
+    assert uses_memory or COMPLETE in summary
+    passes(body, db, compare=False, preemptions=1 if uses_memory else 2)
+    assert outcomes == found
+    assert len(found) > 1
+
+
+@pytest.mark.server
+@pytest.mark.parametrize("sql_database", KINDS[1:], indirect=True)
+def test_defaults_that_share_a_sequence_conflict(sql_database, monkeypatch):
+    compare_scripts(sql_database[1], [NUMBERED_ROWS[:1] * 2, NUMBERED_ROWS[1:]], monkeypatch)
 
 
 HIDDEN_CONFLICTS = {
@@ -276,6 +353,16 @@ def test_lock_in_memory_hides_no_order(db, monkeypatch):
         return [partial(append, lock, 1), partial(append, lock, 2)]
 
     compare_searches(db, create_handlers, partial(sql, db, "SELECT n FROM a"), monkeypatch)
+
+
+@pytest.mark.slow
+def test_function_with_state_conflicts_in_sqlite(db, monkeypatch):
+    def draw(numbers):
+        with closing(sqlite3.connect(db.path)) as connection:
+            connection.create_function("draw", 0, numbers.pop)
+            return [connection.execute("SELECT draw() FROM a").fetchall() for _ in range(2)]
+
+    compare_searches(db, lambda: [partial(draw, [1, 2, 3, 4])] * 2, list, monkeypatch)
 
 
 @pytest.mark.slow
