@@ -1,6 +1,6 @@
 """Lets other handlers run while one blocks on a socket: for a published message, or for a program's response.
 
-The relay cannot see such a wait.
+The relay cannot see such a wait, nor the source line from which a request was sent.
 """
 
 from __future__ import annotations
@@ -33,10 +33,25 @@ def schedule_socket_reads(scheduler: ProgramScheduler) -> Iterator[None]:
 
         return scheduled_read
 
+    def send_all(client: socket.socket, data: bytes, flags: int = 0) -> None:
+        if (thread := ScheduledThread.running.get(get_ident())) and _is_at_relay(client):
+            scheduler.note_sender(thread, client.getsockname()[1])
+        original_send_all(client, data, flags)
+
+    original_send_all = socket.socket.sendall
     with patch.multiple(
-        socket.socket, recv=wrap(socket.socket.recv), recv_into=wrap(socket.socket.recv_into)
+        socket.socket,
+        recv=wrap(socket.socket.recv),
+        recv_into=wrap(socket.socket.recv_into),
+        sendall=send_all,
     ):
         yield
+
+
+def _is_at_relay(client: socket.socket) -> bool:
+    with suppress(OSError):
+        return client.family == socket.AF_INET and client.getpeername()[1] in get_relay().ports
+    return False
 
 
 def _is_subscriber(client: socket.socket) -> bool:
