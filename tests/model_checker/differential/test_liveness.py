@@ -90,7 +90,12 @@ def test_engines_and_oracle_agree(
 ) -> None:
     quiet = replace(program, unsafe=NEVER, deadlock=False, allowed=None, monitored=None)
     model = with_property(quiet, kind, goal, cause, fair)
-    limits: dict[str, Any] = {"depth": depth, "properties": ["property"], "deadlock": False}
+    limits: dict[str, Any] = {
+        "depth": depth,
+        "properties": ["property"],
+        "deadlock": False,
+        "auto_walks": False,
+    }
     result = explore(model(), states=150, audit="all", **limits)
     if not result.states or (result.finding is None and not result.is_finished):
         # too many states, or the initial state is outside the bound
