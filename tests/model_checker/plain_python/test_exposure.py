@@ -75,7 +75,7 @@ class Box(Model):
     @action
     def copy(self) -> None:
         require(not self.others)
-        self.others = [*self.votes][:1]
+        self.others = sorted(self.votes)[:1]
 
     @always
     def is_fine(self) -> bool:
