@@ -30,7 +30,7 @@ def _search_as_for_mutants():
 
 
 def compare(model, **options):
-    options["audit"] = "none"
+    options |= {"audit": "none", "auto_walks": False}  # what walks find first depends on the properties
     result = explore(model, keep_going=True, workers=1, **options)
     assert result.finding == explore(model, workers=1, **options).finding
     for entry in result.verdicts:
