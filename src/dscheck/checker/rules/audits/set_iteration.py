@@ -14,6 +14,7 @@ as `zip(s, s)` needs. Equal sets may differ in order, so the sets of a run are n
 from __future__ import annotations
 
 import itertools
+import operator
 from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
@@ -43,6 +44,8 @@ _ITERATING_METHOD: Final = Behavior(iterates=range(1, 2))
 _ITERATE_OVER_ITEMS: Final = (itertools.chain.from_iterable, itertools.starmap)
 _METHOD_CLASSES: Final = (BuiltinFunctionType, MethodType, MethodWrapperType, MethodDescriptorType)
 _OWN_CLASSES: Final = (FunctionType, MethodType)
+_IN_PLACE_OPERATORS: Final = (operator.iand, operator.ior, operator.isub, operator.ixor)
+"""Between sets, these show no order."""
 _LIBRARIES: Final = ("dscheck.checker", "collections")
 _SET_ITERATORS: Final = (set.__iter__, frozenset.__iter__, SortedSet.__iter__, TrackedSet.__iter__)
 
@@ -250,7 +253,7 @@ class Site(NamedTuple):
         # In `json.dumps(x, cls=Encoder)`, the methods of that class may not be instrumented.
         if needs_consumer(function) and "cls" not in options and type(function) is not MethodType:
             options = {name: self.bind(one) if callable(one) else one for name, one in options.items()}
-        else:
+        elif not (any(function is one for one in _IN_PLACE_OPERATORS) and all(map(_is_set, given))):
             self.give_up((given, options))
         return function(*given, **options)
 
