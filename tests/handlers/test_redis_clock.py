@@ -205,10 +205,14 @@ def test_ignoring_a_hash_ignores_its_expiring_fields(private):
         assert passes(lambda: concurrently(count, count), private, ignore=["counts"])
 
 
-def test_command_that_may_have_an_unknown_timer_is_a_doubt_after_a_sleep(private, monkeypatch):
+@pytest.mark.parametrize("is_in_script", [False, True])
+def test_command_that_may_have_an_unknown_timer_is_a_doubt_after_a_sleep(private, monkeypatch, is_in_script):
     def race(seconds, expected=b"1"):
         def work():
-            store.setnx("a", 1)
+            if is_in_script:
+                store.eval("return redis.call(ARGV[1], KEYS[1], 1)", 1, "a", "setnx")
+            else:
+                store.setnx("a", 1)
             if seconds:
                 time.sleep(seconds)
             assert store.get("a") == expected

@@ -70,6 +70,22 @@ def test_transaction_timeout_ends_a_wait_for_a_lock(recent_postgres, hours, code
     assert list_outcomes(recent_postgres, hold, wait) == {(None, code) for code in codes}
 
 
+def test_a_sleep_in_a_failed_subtransaction_is_a_doubt(recent_postgres):
+    def retry():
+        url, options = recent_postgres.url, "-c transaction_timeout=1h"
+        with psycopg.connect(url, options=options) as connection:
+            connection.execute(ADD)
+            connection.execute("SAVEPOINT attempt")
+            with pytest.raises(psycopg.errors.DivisionByZero):
+                connection.execute("SELECT 1 / (n - n) FROM t")
+            time.sleep(2 * HOUR)
+            connection.execute("ROLLBACK TO attempt")
+
+    look = partial(run_script, recent_postgres, "", "SELECT n FROM t")
+    message = is_refused(partial(concurrently, retry, look), recent_postgres, preemptions=1)
+    assert "unknown-timer:transaction_timeout" in message
+
+
 def test_unknown_timeout_of_postgres_is_a_doubt(postgres, monkeypatch):
     def race(options, seconds):
         return partial(concurrently, *[partial(run_script, postgres, options, ADD, *seconds, ADD)] * 2)

@@ -109,6 +109,25 @@ def test_order_of_transaction_ids_is_searched_beyond_one_preemption(postgres):
 
 
 @pytest.mark.server
+def test_the_body_may_observe_the_order_of_transaction_ids(monkeypatch):
+    def write_twice(table):
+        run_script(db, f"INSERT INTO {table} VALUES (1)", f"INSERT INTO {table} VALUES (2)")
+
+    def body():
+        concurrently(partial(write_twice, "a"), partial(write_twice, "b"))
+        rows = "SELECT 'a' AS name, xmin FROM a UNION ALL SELECT 'b', xmin FROM b"
+        [order] = run_script(
+            db, f"SELECT string_agg(name, '' ORDER BY xmin::text::int) FROM ({rows}) written"
+        )
+        assert "abab" not in order
+
+    monkeypatch.setattr("dscheck.testing.handlers.exploration._FEW_SCHEDULES", 0)
+    with database("postgres") as db:
+        run_script(db, "CREATE TABLE a (n int)", "CREATE TABLE b (n int)")
+        assert "An assertion fails" in fails(body, db, compare=False)
+
+
+@pytest.mark.server
 @pytest.mark.parametrize(
     ("kind", "function"),
     [("postgres", "pg_postmaster_start_time()"), ("mariadb", "benchmark(1, 1)")],

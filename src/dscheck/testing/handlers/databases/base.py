@@ -143,7 +143,7 @@ class Store(ABC):
 
     def enable_footprints(self) -> None:
         """Give the following steps their footprints, until `footprints.is_enabled` is cleared."""
-        self.footprints.is_enabled = True
+        self.footprints.is_enabled = self.footprints.has_begun = True
 
     def take_footprint(self) -> Footprint:
         """Return what the clients have touched outside of steps since the last call."""

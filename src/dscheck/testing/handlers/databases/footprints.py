@@ -56,8 +56,10 @@ class FootprintLog:
     def __init__(self) -> None:
         self.is_enabled = False
         """Whether the running test needs footprints. Otherwise, all of them may be unknown."""
+        self.has_begun = False
+        """Whether footprints have been enabled in this run. The test's body may then observe the order."""
         self.unknown_functions: set[str] = set()
-        """Those that clients have used while footprints were enabled, and that may not be harmless.
+        """Those that clients have used since then, and that may not be harmless.
 
         An unknown footprint is not enough for them. They may show the order of two other requests that do not
         conflict, as the ids of transactions do.

@@ -418,7 +418,7 @@ class Run:
 
 def _restore_data(store: Store) -> None:
     with get_relay().lock():
-        store.footprints.is_enabled = False
+        store.footprints.is_enabled = store.footprints.has_begun = False
         store.restore()
 
 

@@ -21,8 +21,9 @@ from dscheck.testing.concurrency.scheduling.actors import FACTORY, Role
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, get_actor, get_task, is_asyncio_sleep
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, never
 from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.handlers.execution.polling import SPIN_SECONDS
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
-from dscheck.testing.handlers.execution.requests import SPIN_SECONDS, always
+from dscheck.testing.handlers.execution.requests import always
 from dscheck.testing.handlers.execution.segments import DISTANT_SECONDS
 from dscheck.testing.handlers.programs.program import find_program_at
 

@@ -118,11 +118,11 @@ class SharedSchema:
 
     def find_footprint(self, statement: Statement) -> Footprint:
         self._may_have_changed |= statement.verb not in _KNOWN_VERBS or ";" in statement.code
-        if not self.log.is_enabled:
+        if self.log.has_begun:  # if a handler defines more, its own statement has the calls in that
+            self.log.unknown_functions |= self._schema.list_unknown_functions(statement)
+        if self._may_have_changed or not self.log.is_enabled:
             return UNKNOWN
-        # If a handler defines more, its own statement has the calls in that.
-        self.log.unknown_functions |= self._schema.list_unknown_functions(statement)
-        return UNKNOWN if self._may_have_changed else self._schema.find_footprint(statement)
+        return self._schema.find_footprint(statement)
 
 
 class Tracker:

@@ -283,7 +283,7 @@ class Conversation:
         if not self._transaction.has_steps:
             self._tracker.begin_transaction()
         self._transaction.begin_step(self.backend)
-        if (log := self._server.footprints).is_enabled:
+        if (log := self._server.footprints).has_begun:
             log.unknown_functions |= self._server.functions.list_unknown(statement.sql)
         if self._is_observed(statement):
             self._tracker.prepare()
@@ -385,6 +385,12 @@ class Conversation:
             self._transaction.seconds += seconds
 
     def list_unknown_timeouts(self) -> list[str]:
+        # A failed subtransaction lets the timer go on, but allows no statement that would show its setting.
+        may_go_on = (
+            self._transaction.has_failed and self._transaction.has_savepoint and self.backend.has_timeouts
+        )
+        if may_go_on and "transaction_timeout" in self._server.timeouts:
+            return ["transaction_timeout"]
         return [name for name in self._server.unknown_timeouts if self._read_idle_timeout(name) < inf]
 
     def check_idle_time(self, seconds: float) -> bool:

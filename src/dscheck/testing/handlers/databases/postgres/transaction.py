@@ -21,6 +21,7 @@ class Transaction:
     def __init__(self, is_block: bool = False) -> None:
         self.is_block = is_block
         self.has_failed = False
+        self.has_savepoint = False
         self.has_statements = False
         self.has_steps = False
         self.may_have_written = False
@@ -46,6 +47,7 @@ class Transaction:
             return Transaction(is_block=statement.has(r"\band chain$"))
         self.has_statements = True
         self.is_block |= statement.kind is Kind.BEGIN
+        self.has_savepoint |= statement.kind is Kind.SAVEPOINT
         self._has_snapshot |= statement.kind is Kind.CONSTANT
         if statement.kind is Kind.ROLLBACK_TO:
             self.has_failed = False

@@ -106,6 +106,7 @@ class Clock:
         """Whether a client may have got a time that was not translated."""
         self.unknown_timers: set[str] = set()
         """The commands since the last `reset` that may have a timer which does not follow."""
+        self.has_run_script = False
         self._used_at: dict[bytes, int] = {}
         """For each word that may be a key or a consumer, the offset at its last use."""
         self._has_timed_function = False
@@ -113,12 +114,14 @@ class Clock:
     def reset(self) -> None:
         self.offset = 0
         self.unknown_timers.clear()
+        self.has_run_script = False
         self._used_at.clear()
 
     def translate(self, words: list[bytes], *, is_queued: bool) -> list[bytes]:
         """Return the command to send in place of a client's."""
         name = get_name(words)
         self.unknown_timers |= list_unknown_timers(words)
+        self.has_run_script |= name in (*EVAL, "FCALL")
         if name == "FUNCTION":
             self._has_timed_function |= bool(_TIME_IN_FUNCTION.search(words[-1]))
         if not self.offset:

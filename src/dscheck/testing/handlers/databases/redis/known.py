@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.redis.commands import EVAL, EVALSHA, SUBSCRIPTIONS
+from dscheck.testing.handlers.databases.redis.protocol import Connection
 
 _ON_NAMED_KEYS: Final = """
     COPY DEL DUMP EXISTS EXPIRE EXPIREAT EXPIRETIME MOVE OBJECT PERSIST PEXPIRE PEXPIREAT PEXPIRETIME PTTL
@@ -47,19 +49,37 @@ _OTHERS: Final = """
 """
 _WITH_KNOWN_TIMERS: Final = ON_NAMED_KEYS.union(ON_CONNECTION, SUBSCRIPTIONS, EVAL, _OTHERS.split())
 _MODULES_WITHOUT_TIMERS: Final = ("JSON.", "BF.", "CF.", "CMS.", "TDIGEST.", "TOPK.")
-_CALL_IN_SCRIPT: Final = re.compile(rb"""\b(?:redis|server)\.p?call\s*\(\s*['"]([\w.]+)['"]\s*[,)]""")
 
 
 def list_unknown_timers(words: list[bytes]) -> set[str]:
-    """Return the name of a command, or those in its script, if they may have a timer that nothing ages.
+    """Return the name of a command if it may have a timer that nothing ages.
 
-    >>> list_unknown_timers([b"EVAL", b"redis.call('get', 'a') redis.call('cl.throttle', 'a')", b"0"])
-    {'CL.THROTTLE'}
+    >>> list_unknown_timers([b"get", b"a"]), list_unknown_timers([b"cl.throttle", b"a"])
+    (set(), {'CL.THROTTLE'})
     """
     name = words[0].upper().decode(errors="replace")
     if name == "XADD" and not {b"IDMP", b"IDMPAUTO"}.isdisjoint(map(bytes.upper, words[2:])):
         return {"XADD IDMP"}  # the server forgets the ids of such messages after a time
-    names = {name}
-    if name in (*EVAL, "FUNCTION"):
-        names.update(call.upper().decode() for word in words for call in _CALL_IN_SCRIPT.findall(word))
-    return {name for name in names - _WITH_KNOWN_TIMERS if not name.startswith(_MODULES_WITHOUT_TIMERS)}
+    return set() if name in _WITH_KNOWN_TIMERS or name.startswith(_MODULES_WITHOUT_TIMERS) else {name}
+
+
+class ScriptCalls:
+    """Finds the commands of scripts in the server's statistics, since a script may compute their names."""
+
+    def __init__(self, admin: Connection) -> None:
+        self._admin = admin
+        self._counts = self._read_counts()
+
+    def take_unknown_timers(self) -> set[str]:
+        """Return those of all commands since the last call."""
+        earlier, self._counts = self._counts, self._read_counts()
+        if earlier is None or self._counts is None:
+            return {"EVAL"}
+        return {name for command, _ in self._counts - earlier for name in list_unknown_timers([command])}
+
+    def _read_counts(self) -> set[tuple[bytes, bytes]] | None:
+        try:
+            statistics = self._admin.call("INFO", "commandstats")
+        except DscheckError:  # the account may not use it
+            return None
+        return set(re.findall(rb"(?m)^cmdstat_([^|:]+)([^:]*:calls=\d+)", statistics))

@@ -21,6 +21,7 @@ from dscheck.testing.handlers.databases.peers import is_own_user
 from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.keys import Keys
+from dscheck.testing.handlers.databases.redis.known import ScriptCalls
 from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
 from dscheck.testing.handlers.databases.redis.session import RedisSession, Server
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
@@ -36,6 +37,7 @@ class RedisStore(RelayedStore):
         self._keys = Keys(self._server.admin, [guard.number] if guard else range(16))
         self._saved: list[bytes] = []
         self._saved_timers: set[str] = set()
+        self._script_calls = ScriptCalls(self._server.admin)
         self._pending_milliseconds = 0.0
         port = get_relay().listen(self, self._create_session, cleanup)
         return f"redis://:{self._server.password}@{HOST}:{port}/{guard.number if guard else 0}"
@@ -44,7 +46,7 @@ class RedisStore(RelayedStore):
         for session in self._list_sessions():
             session.save()
         self._server.clock.has_shown_real_time = False
-        self._saved, self._saved_timers = self._keys.dump(), set(self._server.clock.unknown_timers)
+        self._saved, self._saved_timers = self._keys.dump(), self._list_unknown_timers()
         if not self._server.guard:
             with suppress(DscheckError):  # Redis 6 has no functions
                 functions = self._server.admin.call("FUNCTION", "DUMP")
@@ -56,10 +58,14 @@ class RedisStore(RelayedStore):
             guard.require_own_keys()
         self._server.admin.call_all([encode(["FLUSHDB" if guard else "FLUSHALL"]), *self._saved])
         if self._server.clock.offset:
-            for name in self._saved_timers | self._server.clock.unknown_timers:
+            for name in self._saved_timers | self._list_unknown_timers():
                 self.note(Trait.UNKNOWN_TIMER, name)
         self._server.clock.reset()
         self._pending_milliseconds = 0.0
+
+    def _list_unknown_timers(self) -> set[str]:
+        clock, of_scripts = self._server.clock, self._script_calls.take_unknown_timers()
+        return clock.unknown_timers | (of_scripts if clock.has_run_script else set())
 
     def read(self) -> list[Table]:
         return [self._keys.read()]
