@@ -46,7 +46,7 @@ class DynamoDB(SpecificStore, Retrying):
 
     _reads_current_versions = None  # type: ignore[assignment]
 
-    def get(self, key: str, *, consistent: bool = False, skip_expired: bool = False) -> Any:  # type: ignore[override]
+    def get(self, key: str, *, consistent: bool = False, skip_expired: bool = False) -> Any:
         """Return the value, or None. With `skip_expired`, an expired item reads as None."""
         self._check_key(key)
         replica: Any = self._choose_replica(consistent)

@@ -91,8 +91,8 @@ def _list_steps(result: Result, trace: Trace, fallback: Location | None) -> list
             {"location": {"physicalLocation": _locate(result, place), "message": {"text": step.label}}}
         )
     for fold in list_folds(trace):
-        for step in steps[fold.first - 1 : fold.last]:
-            step["importance"] = "unimportant"
+        for entry in steps[fold.first - 1 : fold.last]:
+            entry["importance"] = "unimportant"
     return steps
 
 

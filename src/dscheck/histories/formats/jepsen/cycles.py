@@ -49,7 +49,8 @@ _REST_OF_RUN: Final = Omission(
 
 
 class _Transaction(NamedTuple):
-    index: int | None
+    position: int | None
+    """Its `:index`."""
     line: int
     text: bytes
     """Its map, on one line."""
@@ -62,12 +63,12 @@ def read(path: Path) -> History:
         distinct.setdefault(transaction.text, transaction)
     if not distinct:
         raise HistoryError("there is no line such as `T1 = {...}`", fix=_FIX)
-    transactions = sorted(distinct.values(), key=lambda transaction: transaction.index or 0)
+    transactions = sorted(distinct.values(), key=lambda transaction: transaction.position or 0)
     columns = _parse(path, transactions)
     history = build_jepsen_history(columns, path, NAME)
     if history.micro is None or history.ordered_in_time or len(history) != len(transactions):
         raise _refuse_other_calls()
-    if any(transaction.index is None for transaction in transactions):
+    if any(transaction.position is None for transaction in transactions):
         # The order within a process is unknown, so each transaction gets a process of its own.
         history = replace(history, process=np.arange(len(history), dtype=np.int64))
     history = replace(history, hints={**history.hints, "partial": True, EXCERPT: True})
