@@ -776,6 +776,8 @@ class ProcessSteps:
         """Return the states around one move with an effect, for each pair of their values in these slots."""
     def list_dead_ends(self, process: int, done: list[int]) -> list[list[int]]:
         """Return the strongly connected components that no step leaves, and in which it never gets on."""
+    def list_endless_work(self, process: int, done: list[int]) -> list[list[int]]:
+        """Return the components that no step leaves, and in which it is never done, but has an effect."""
     def list_stuck_states(self, process: int, done: list[int], resting: list[int]) -> list[int]:
         """Return the states that reach neither one in which it gets on, nor one of `resting`."""
     def list_unable(self, goals: list[int]) -> list[int]:

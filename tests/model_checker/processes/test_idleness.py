@@ -407,3 +407,25 @@ def test_a_budget_that_no_step_uses_is_a_doubt():
     first, second = list_doubts(explore(Unused()))
     assert ("budget `losses`" in first, "budget `duplicates`" in second) == (True, True)
     assert "unused-budget:losses" in name_doubts(explore(Unused(), depth=1))
+
+
+@pytest.mark.parametrize("forgets", [False, True])
+def test_a_retry_that_writes_in_each_round_may_be_stuck(forgets):
+    class Backoff(Model):
+        is_locked: bool = var(False)
+        tries: int = var(0)
+
+        @process
+        def work(self, worker: Literal[1, 2]):
+            while self.is_locked:
+                self.tries = (self.tries + 1) % 3
+                yield
+            self.is_locked = True
+            yield
+            self.is_locked = forgets
+
+        @always
+        def counts_few(self):
+            return self.tries < 3
+
+    assert name_doubts(explore(Backoff())) == (("stuck:work",) if forgets else ())

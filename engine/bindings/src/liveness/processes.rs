@@ -122,6 +122,10 @@ impl ProcessSteps {
         Ok(self.graph.list_dead_ends(self.check_process(process)?, &done.into_iter().collect()))
     }
 
+    fn list_endless_work(&self, process: u32, done: Vec<u32>) -> PyResult<Vec<Vec<u32>>> {
+        Ok(self.graph.list_endless_work(self.check_process(process)?, &done.into_iter().collect()))
+    }
+
     fn list_stuck_states(
         &self,
         py: Python<'_>,

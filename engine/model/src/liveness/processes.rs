@@ -155,15 +155,28 @@ impl ProcessGraph {
 
     /// Returns the components that no step leaves, and in which the process never gets on.
     pub fn list_dead_ends(&self, process: usize, done: &FastSet<u32>) -> Vec<Vec<u32>> {
+        self.list_final_components(|state| self.gets_on(process, done, state))
+    }
+
+    /// Returns those in which it never has one of the codes `done`, but does have a move with an effect.
+    pub fn list_endless_work(&self, process: usize, done: &FastSet<u32>) -> Vec<Vec<u32>> {
+        let mut components = self.list_final_components(|state| {
+            done.contains(&self.get_code(process, state)) || self.graph.is_unexpanded(state)
+        });
+        components.retain(|states| states.iter().any(|&state| self.gets_on(process, done, state)));
+        components
+    }
+
+    /// Returns the components that no step leaves, and that have no excluded state.
+    fn list_final_components(&self, is_excluded: impl Fn(u32) -> bool) -> Vec<Vec<u32>> {
         let component_of = |state: u32| self.components.component_of[state as usize];
         let stays = |state: u32| {
             let mut targets = self.graph.edges(state).map(|step| self.graph.target(step));
             targets
                 .all(|to| to == state || (component_of(to) != 0 && component_of(to) == component_of(state)))
         };
-        let is_dead_end = |component: &&[u32]| {
-            component.iter().all(|&state| stays(state) && !self.gets_on(process, done, state))
-        };
+        let is_dead_end =
+            |component: &&[u32]| component.iter().all(|&state| stays(state) && !is_excluded(state));
         self.components.groups(0).filter(is_dead_end).map(<[u32]>::to_vec).collect()
     }
 

@@ -152,6 +152,10 @@ class ProcessGraph:
         """Return the components that no step leaves, and in which it is not done and changes nothing."""
         return self._steps.list_dead_ends(self._numbers[place], self._done[place])
 
+    def list_endless_work(self, place: ProcessPlace) -> list[list[int]]:
+        """Return the components that no step leaves, and in which it is not done but changes something."""
+        return self._steps.list_endless_work(self._numbers[place], self._done[place])
+
     def list_stuck_states(self, place: ProcessPlace, resting: list[int]) -> list[int]:
         """Return the states after which it is never done, changes nothing, and gets to none of `resting`."""
         return self._steps.list_stuck_states(self._numbers[place], self._done[place], resting)

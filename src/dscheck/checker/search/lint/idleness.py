@@ -82,6 +82,26 @@ class Idleness:
         resting += filter(may_rest, graph.list_stuck_states(place, resting))
         return set(graph.list_stuck_states(place, resting))
 
+    def find_endless_retry(self, place: ProcessPlace) -> int | None:
+        """Return a state from which an instance goes on working in a loop that it leaves in other runs."""
+        graph = self._graph
+        if not graph.may_finish(place):
+            return None
+        evident_idleness = _CachedTest(partial(self._test_idleness, place))
+        serves: dict[int, bool] = {}  # by the instance's value
+
+        def is_intended(index: int) -> bool:
+            if (code := graph.get_code(place, index)) not in serves:
+                stacks = self._list_waiting(place, index)
+                serves[code] = any(loop.is_endless for stack in stacks for loop in list_loops(stack))
+            if serves[code]:
+                return True
+            state = graph.read_state(index)
+            return bool((self._ends and self._ends.evaluate(state)) or evident_idleness.evaluate(state))
+
+        endless = (states for states in graph.list_endless_work(place) if not any(map(is_intended, states)))
+        return min(map(min, endless), default=None)
+
     def is_uncertain(self, place: ProcessPlace, index: int) -> bool:
         """Return whether an instance without a step counts as stuck only since it releases what it awaits."""
         graph = self._graph

@@ -11,6 +11,7 @@ runs all end. Otherwise the state graph is needed, since the process may be idle
     it is stuck                                                   a violation
     it is stuck, but a larger budget of faults might free it      a doubt
     it waits for what may be a lock, or a queue of work           a doubt
+    it can never finish, but goes on changing something           a doubt
     the graph is needed, and too large                            a doubt
 """
 
@@ -96,6 +97,7 @@ class StuckCheck:
                     self._doubts.clear()
                     if found := self._explain_stuck_states(graph, idleness, stuck):
                         return found
+                    self._doubt_endless_retries(graph, idleness)
                     break
             else:
                 self._doubts.setdefault(UNCHECKED, self._doubt_size())
@@ -190,6 +192,15 @@ class StuckCheck:
                 return _conclude(graph.system, graph.search.path(index), certain)
         return None
 
+    def _doubt_endless_retries(self, graph: ProcessGraph, idleness: Idleness) -> None:
+        """It may also be a server that nothing tells to stop, so this is no violation."""
+        for place in graph.slots:
+            if (index := idleness.find_endless_retry(place)) is not None:
+                paused = graph.get_paused(place, index)
+                where = " and ".join(map(paused.locate, paused.list_stacks()))
+                reason = f"in some run, {place} loops forever {where}, although it finishes in others"
+                self._add_doubt(place, reason, "if it may go on like that, write an @ends method")
+
     # -- without it
 
     def _check_suspect(self) -> StuckResult | None:
@@ -231,9 +242,9 @@ class StuckCheck:
                 certain[place] = polls
         return certain
 
-    def _add_doubt(self, place: ProcessPlace, reason: str) -> None:
+    def _add_doubt(self, place: ProcessPlace, reason: str, remedy: str = ADVICE) -> None:
         name = name_doubt("stuck", self.system.model.layout.processes.places[place].name)
-        self._doubts.setdefault(name, Doubt(reason, ADVICE, name=name))
+        self._doubts.setdefault(name, Doubt(reason, remedy, name=name))
 
 
 def find_suspect(system: System, report: Report) -> int | None:

@@ -191,7 +191,8 @@ def describe_violation(result: SearchOutcome) -> str:
 
 
 def _format_property(finding: Finding) -> str:
-    return finding.name + (f" for {finding.arguments_text}" if finding.arguments_text else "")
+    has_arguments = finding.arguments and finding.kind != "stuck"  # that name has its process
+    return finding.name + (f" for {finding.arguments_text}" if has_arguments else "")
 
 
 def _format_lasso(result: SearchOutcome) -> str:
