@@ -46,3 +46,14 @@ def test_a_format_without_fields_refuses_the_option(tmp_path: Path, text: str) -
     (path := tmp_path / "run.txt").write_text(text)
     with pytest.raises(HistoryError, match="has no fields to ignore"):
         read(path, ignore="trace")
+
+
+def test_a_field_that_says_what_a_call_did_cannot_be_ignored() -> None:
+    with pytest.raises(HistoryError, match="result says what a call did"):
+        verify(CALLS, ignore=["trace", "result"])
+
+
+@pytest.mark.parametrize(("error", "verdict"), [("timeout", Verdict.HOLDS), (None, Verdict.VIOLATED)])
+def test_a_call_with_an_error_and_no_type_has_an_unknown_outcome(error: str | None, verdict: Verdict) -> None:
+    second = {"process": 1, "f": "write", "argument": 2, "call": 2.2, "return": 2.4, "error": error}
+    assert verify([CALLS[0], second, CALLS[1]], ignore="trace").verdict is verdict

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -22,7 +22,7 @@ from dscheck._engine import ParseError, Reader
 from dscheck.common.account import Account, Guess
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.capture.watched_calls import CallScanner
-from dscheck.histories.errors import ErrorKind, HistoryError
+from dscheck.histories.errors import ErrorKind, HistoryError, WrongOption
 from dscheck.histories.faults import Note
 from dscheck.histories.history import FINDINGS, Event, History, MicroOperations
 from dscheck.histories.not_found import with_not_found_reading
@@ -48,13 +48,19 @@ def as_history_errors(path: Path) -> Iterator[None]:
         ) from None
 
 
+_ESSENTIAL_FIELDS: Final = frozenset({"type", "f", "function", "value", "argument", "result", "txn", "key"})
+"""Without them, an operation would be read as another one."""
+
+
 def create_reader(
     shape: str, *, keeps_arguments: bool = False, also_ignored: Sequence[str] = (), **format_options: Any
 ) -> Reader:
     """With `keeps_arguments`, the engine does not drop the arguments of the reads in Jepsen's files."""
     functions, outcomes, table, ignored = current_vocabulary().export_to_engine()
-    if shape != "log":  # a line of a text log has no names of fields
-        current_vocabulary().apply_ignored()
+    # A line of a text log has no names of fields.
+    if shape != "log" and (needed := current_vocabulary().apply_ignored() & _ESSENTIAL_FIELDS):
+        problem = f"{min(needed)} says what a call did, so it cannot be ignored"
+        raise WrongOption(problem, fix="leave it out of {ignore=}")
     if keeps_arguments:
         table = table._replace(jepsen_reads=[])
     return Reader(shape, vocabulary=(functions, outcomes, table, [*ignored, *also_ignored]), **format_options)

@@ -79,10 +79,12 @@ fn record_fields<S: Syntax>(
             if kind == "invoke" { Phase::Invoke } else { Phase::Return(returned.ok_or_else(unknown_type)?) };
         return recorder.record_event(phase, &raw_event);
     }
-    // A whole operation needs no type: it succeeded if it has a return time, and else its outcome is unknown.
+    // A whole operation needs no type: it succeeded if it has a return time and no error. Otherwise its outcome
+    // is unknown.
+    let has_error = !matches!(fields.error.trim(), "" | "null" | "nil" | "false" | "0" | "\"\"");
     let outcome = match (kind, fields.end) {
-        ("", Some(_)) => OK,
-        ("", None) => INFO,
+        ("", Some(_)) if !has_error => OK,
+        ("", _) => INFO,
         ("ok" | "fail", None) => return Err(ReadError::line(line, "the operation has no return time")),
         _ => returned.ok_or_else(unknown_type)?,
     };
