@@ -24,6 +24,7 @@ from shutil import which
 from tempfile import NamedTemporaryFile, gettempdir
 from typing import Any, Final, Self, cast
 
+from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first
 from dscheck.common.launching.access import Access, get_access, work_folders
@@ -37,7 +38,7 @@ from dscheck.recording.log_errors import find_error_line, quote_fatal_error
 from dscheck.recording.network.host_names import HOSTS_FILE, write_hosts_file
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.node_commands import CommandResult, NodeCommands, Unfinished
-from dscheck.recording.role_process import RoleOptions, remove_exits
+from dscheck.recording.role_process import RoleOptions, doubt_missing_code, remove_exits
 from dscheck.recording.runtime import get_runtime, monotonic, sleep
 
 with suppress(ImportError):  # Windows lacks it
@@ -380,6 +381,12 @@ def create_tool(command: Sequence[str | Path], log: Path) -> Server:
 def describe_denied_writes(servers: Sequence[Server]) -> list[str]:
     """Return a sentence for each server whose log shows a write that its sandbox has denied."""
     return list(dict.fromkeys(filter(None, map(Server._describe_denied_write, servers))))
+
+
+def doubt_restarting_servers(servers: Sequence[Server]) -> Iterator[Doubt]:
+    for server in servers:
+        if server._role_options.restarts:
+            yield from doubt_missing_code(server._role_options.node_name, server.read_log())
 
 
 def describe_private_files(servers: Sequence[Server]) -> list[str]:

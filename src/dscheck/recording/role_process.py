@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from dscheck.common.account import Doubt
 from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
+from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
 from dscheck.recording.network.host_names import HostNames
 
 IDLE_COMMAND: Final = ("sleep", "100000000")
@@ -57,6 +60,12 @@ def list_exited_logs(log: str) -> list[str]:
     """Return the output of each process that has failed, in the log of a restarting command."""
     parts = zip(_EXIT_LINE.split(log), _EXIT_LINE.findall(log), strict=False)
     return [output for output, exit_line in parts if exit_line != "exited with status 0\n"]
+
+
+def doubt_missing_code(name: str, log: str) -> Iterator[Doubt]:
+    """Yield a doubt if a restarting command has last failed for lack of a package, and so may never work."""
+    if (lives := list_exited_logs(log)) and (line := find_missing_code(lives[-1])):
+        yield Doubt(f"{name} lacks a package ({line})", MISSING_CODE_REMEDY, name="missing-package")
 
 
 def remove_exits(log: str) -> str:

@@ -68,6 +68,7 @@ from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan,
 from dscheck.recording.processes import (
     describe_denied_writes,
     describe_private_files,
+    doubt_restarting_servers,
     get_start_timeout,
     limit_starts,
     wait_until,
@@ -428,6 +429,7 @@ class Run:
             account += Account(exercised=tuple(counts.list_exercises()))
             if not (was_cut_short or failures):
                 account += programs.account + load.assertions.build_account()
+                account += Account(untested=tuple(doubt_restarting_servers(database.servers)))
                 account += Account(untested=(*counts.find_unreached(), *self._doubt_faults(database, load)))
             account = (
                 redact_account(account, self._redact)

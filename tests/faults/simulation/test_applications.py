@@ -395,6 +395,11 @@ def test_exit_is_a_violation_unless_the_role_restarts(record, restarts, code, te
     expect(record(*SIMULATED, code=role, name="More"), code, text)
 
 
+WAIT_FOR_EXIT = """
+    def start(self):
+        super().start()
+        self.servers[-1].wait_until(lambda: "exited with" in self.servers[-1].read_log())
+"""
 LATE_EXIT = """
 class More(Office):
     roles = {{"extra": Role(["sh", "-c", {script!r}])}} | Office.roles
@@ -419,6 +424,15 @@ def test_a_missing_package_is_no_violation(record, mode):
     script = "sleep 0.5; echo \"ModuleNotFoundError: No module named 'celery'\"; exit 1"
     code = "import os\n" + LATE_EXIT.format(script=script, waits=mode is REAL)
     expect(record(*mode, code=code, name="More"), 3, "lacks a package", "celery")
+
+
+@pytest.mark.slow
+@supervised
+@both_modes
+def test_restarts_do_not_excuse_a_missing_package(record, mode):
+    script = "echo \"ModuleNotFoundError: No module named 'celery'\"; exit 1"
+    code = add_role(f"Role(['sh', '-c', {script!r}], restarts=True)") + WAIT_FOR_EXIT * (mode is REAL)
+    expect(record(*mode, code=code, name="More"), 3, "extra lacks a package", "celery")
 
 
 @pytest.mark.exhaustive

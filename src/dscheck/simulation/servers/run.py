@@ -20,6 +20,7 @@ from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_n
 from dscheck.harness.recovery import RecoveryRules
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
+from dscheck.recording.role_process import doubt_missing_code
 from dscheck.recording.run import advise_on_settling, build_header
 from dscheck.recording.steps import list_steps
 from dscheck.recording.systems.system import NoEffect, System
@@ -282,3 +283,6 @@ class _ServerExecution(Execution):
             raise
         self._programs.raise_failure()  # a node may be ahead of the run's clock
         self._assertion_account = self._programs.account + self._load.assertions.build_account()
+        for name in self._programs.counts.exits:
+            log = self._world.programs[name].read_log().decode(errors="replace")
+            self._assertion_account += Account(untested=tuple(doubt_missing_code(name, log)))
