@@ -212,7 +212,8 @@ class Coverage:
         if not self.is_repeatable or self._unsteady_program or preemptions < 0:
             return "which are only a sample"
         if preemptions == inf:
-            return "complete for any number of preemptions"
+            scope = " between requests" if self.complete_preemptions < inf else ""  # see the assumption
+            return f"complete for any number of preemptions{scope}"
         return f"complete to {plural(int(preemptions), 'preemption')}"
 
     def _explain_missing_reduction(self) -> Iterator[str]:
