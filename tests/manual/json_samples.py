@@ -103,24 +103,24 @@ class Pair(Model):
 """
 _RETRY = """\
 from dscheck import *
-from dscheck.services import Store
+from dscheck.services import Queue
 
 class Retry(Model):
     losses: int = budget("lose", 1)
 
     def setup(self):
-        [self.store] = self.make(Store, 1, "store")
+        [self.queue] = self.make(Queue, 1, "queue")
 
     @process
     def count(self):
         try:
-            yield from self.store.increment("n")
+            yield from self.queue.publish("n")
         except TimeoutError:
-            yield from self.store.increment("n")
+            yield from self.queue.publish("n")
 
     @always
     def counts_once(self):
-        return self.store.data.get("n", 0) <= 1
+        return len(self.queue.ready) <= 1
 """
 
 _ADAPTER = """\
