@@ -50,7 +50,6 @@ MODELS: Final = dict(
 _NO_FILTER: Final = "a loop filter sees through neither a lazy wrapper nor a function of `operator`"
 _CHANGES_IN_LOOP: Final = "the engine gives up a generator if it, or the loop over it, changes an object"
 _VIEW_IN_HELPER: Final = "a dict's view is read as a whole if a helper gets it, so the choice is not narrowed"
-_OPEN_SETS: Final = "the source no longer shows that no set's order is used, so an audit tries the orders"
 
 KNOWN_CLIFFS: Final = {
     ("allocator", "filter_with_lambda"): _NO_FILTER,
@@ -59,12 +58,10 @@ KNOWN_CLIFFS: Final = {
     ("allocator", "itertools_islice"): _NO_FILTER,
     ("allocator", "operator_comparison"): _NO_FILTER,
     ("allocator", "generator_function"): _CHANGES_IN_LOOP,
-    ("multi_paxos", "generator_function"): _CHANGES_IN_LOOP,
     ("write_through_cache", "generator_function"): _CHANGES_IN_LOOP,
     ("raft_bag", "generator_function"): _VIEW_IN_HELPER,
     ("raft_bag", "iterable_through_helper"): _VIEW_IN_HELPER,
     ("raft_bag", "decorated_helpers"): "a choice is not narrowed through a decorator",
-    ("raft_bag", "import_in_function"): _OPEN_SETS,
 }
 """The cause of each pair that is still a cliff."""
 

@@ -35,7 +35,7 @@ def _search(model: Model, job: dict[str, Any]) -> dict[str, Any]:
         "nodes": result.nodes,
         "made": None,
         "python_calls": result.python_calls,
-        "is_done": result.verdict is Verdict.HOLDS,
+        "is_done": result.stop == "exhausted",
     }
 
 

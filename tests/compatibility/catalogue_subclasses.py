@@ -51,7 +51,7 @@ def define(name, methods, folder):
     return model_class(str(file))
 
 
-def search(subclass):
+def search(subclass, **options):
     """Return the result of a short search, and the overrides that it called."""
     file, called = inspect.getsourcefile(subclass), set()
     overrides = set(re.findall(r"def (\w+)", Path(file).read_text("utf-8")))
@@ -65,7 +65,7 @@ def search(subclass):
 
     sys.settrace(record)
     try:
-        return explore(subclass(), states=STATES, workers=1), sorted(called)
+        return explore(subclass(), states=STATES, workers=1, **options), sorted(called)
     finally:
         sys.settrace(previous)
 

@@ -89,7 +89,8 @@ def test_a_counterexample_replays_step_by_step(release, name):
 def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
     record = RECORDS[release][name]
     subclass = subclasses.define(name, record["methods"], tmp_path)
-    result, called = subclasses.search(as_released(subclass, release))
+    # The subclass overrides a renamed method under both names, and only one of them can be called.
+    result, called = subclasses.search(as_released(subclass, release), accept=["namesake"])
     assert (str(result.verdict), list(result.levels)) == (record["verdict"], record["levels"])
     assert [checked.name for checked in result.properties] == record["properties"].split()
     assert called == record["called"].split()

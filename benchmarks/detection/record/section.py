@@ -92,17 +92,18 @@ def _write_service(case: Case, parent: Path) -> tuple[Path, list[str]]:
     folder = parent.resolve() / f"{case.bug or 'correct'}-{case.workload}-{case.fault}".replace(":", "-")
     if folder.exists():
         shutil.rmtree(folder)
-    folder.mkdir(parents=True)
+    evidence = folder / "evidence"
+    evidence.mkdir(parents=True)
     random = Random(f"{case.seed} {case.workload} {case.fault}")
     settings = {
         "bug": case.bug,
         "leader": random.randrange(3),
         "redirects": random.random() < 0.5,
-        "evidence": str(folder),
+        "evidence": str(evidence),
     }
     (folder / "service.py").write_text(_SERVICE.format(settings=settings, node=str(_NODE)))
     arguments = ["record", f"{folder}/service.py:Service", "--workload", case.workload]
-    arguments += ["--seed", str(case.seed), "--into", f"{folder}/run"]
+    arguments += ["--seed", str(case.seed), "--into", f"{folder}/run", "--writable", str(evidence)]
     if case.fault:
         arguments += ["--fault", case.fault]
     if case.quick:
@@ -115,7 +116,7 @@ def run_case(case: Case, parent: Path, dscheck: CommandLine) -> Trial:
     folder, arguments = _write_service(case, parent)
     reply = dscheck.run_in_new_process(*arguments)
     (folder / "output.txt").write_text(reply.output)
-    return Trial(case.bug is not None and (folder / "triggered").exists(), reply)
+    return Trial(case.bug is not None and (folder / "evidence" / "triggered").exists(), reply)
 
 
 def _run_cases(cases: Sequence[Case], folder: Path, dscheck: CommandLine) -> Iterator[Trial]:

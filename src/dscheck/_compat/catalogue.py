@@ -55,12 +55,6 @@ def is_in_catalogue(definition: object) -> bool:
     return str(getattr(definition, "__module__", "")).startswith(PACKAGE)
 
 
-@cache
-def relies_on_canonical_order(file: str) -> bool:
-    """Return whether a file is that of a released model which is defined by the order of a set's domain."""
-    return Path(file).parts[-4:] == ("dscheck", "models", "services", "cursor_pagination.py")
-
-
 def add_aliases(module: ModuleType) -> None:
     """Give a model's module and its classes their former names, also for what it imports from others."""
     namespace = vars(module)

@@ -9,7 +9,7 @@ from textwrap import dedent, indent
 import pytest
 
 from dscheck import Verdict, explore, prove
-from dscheck.checker.catalogue import load_class, model_class
+from dscheck.checker.catalogue import load_class
 from dscheck.checker.rules.system import System
 from dscheck.common.errors import HiddenState
 from support.doubts import name_doubts
@@ -421,8 +421,3 @@ def test_a_dict_in_a_value_hands_the_order_of_a_set_on_to_a_later_step(tmp_path)
     """
     use = "self.nested[0] = {name: 1 for name in self.finite}"
     assert search(tmp_path, write_model(tmp_path, use, members=members)) == [("use", use)]
-
-
-@pytest.mark.exhaustive
-def test_a_released_model_that_is_defined_by_the_canonical_order_stays_strict():
-    assert explore(model_class("cursor_pagination")(rows=3), strict=True).verdict is Verdict.HOLDS

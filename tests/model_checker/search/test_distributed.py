@@ -92,8 +92,8 @@ def test_random_models_agree_despite_lost_workers(
     local = search_json(build(program), **options)
     for result in (distributed, local):  # these may differ: see docs/design/model-checker.md#clusters
         del result["cost"]["python_calls"], result["cost"]["audited"]
-        assumptions = result["account"]["assumptions"]
-        assumptions[:] = [text for text in assumptions if "the order of sets" not in text]
+        left_out = result["account"]["left_out"]
+        left_out[:] = [row for row in left_out if not row["what"].startswith("other orders of the sets")]
     assert distributed == local
 
 

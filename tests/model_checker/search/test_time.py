@@ -75,7 +75,7 @@ class HidesInExceptions(Counts):
 class HasManyOptions(Counts):
     @action
     def go(self) -> None:
-        self.at = choose(range(5_000_000))
+        self.at = choose(range(4_000_000))
 
 
 class Splits(Counts):

@@ -192,7 +192,8 @@ def test_an_output_is_replaced_only_by_one_of_the_same_schema() -> None:
         run(f"{command} --{name} {writer}.{name}")
     tracers = {"explore", "follow", "prove", "replay"}
     for (writer, written), (command, name) in product(files, files):
-        is_shared = name == "junit" or (name != "json" and {writer, command} <= tracers)
+        draws_traces = command in tracers or (command, name) == ("mutate", "html")
+        is_shared = name == "junit" or (name != "json" and writer in tracers and draws_traces)
         expected = written == name and (writer == command or is_shared)
         assert may_be_own_output(Path(f"{writer}.{written}"), name, command) == expected, (writer, command)
 

@@ -44,7 +44,7 @@ class Hidden(Model):
     [
         (0, ["two_phase_commit"]),
         (0, ["two-phase-commit", "--nodes", "2", "--workers", 1]),
-        (0, ["--nodes=2", "two_phase_commit:TransactionCommit"]),
+        (0, ["--nodes=2", "two_phase_commit:TransactionCommit", "--accept", "no-property"]),
         (0, [f"{FILE}:Ladder", "--climbers", "2", "--depth", "3"]),
         (1, [f"{FILE}:Overshoots"]),
         (1, [f"{FILE}:Unreached"]),

@@ -65,8 +65,8 @@ class CursorPagination(Model):
             self.done = True
 
     def remaining_rows(self) -> list[Row]:
-        """Return the rows after the cursor. The set iterates in the order of its domain, which is sorted."""
-        return [row for row in self.present if self.cursor is None or row > self.cursor]
+        """Return the rows after the cursor, in the order of their sort keys."""
+        return [row for row in sorted(self.present) if self.cursor is None or row > self.cursor]
 
     # -- properties
 
@@ -95,7 +95,7 @@ class ByOffset(CursorPagination):
 
     def remaining_rows(self) -> list[Row]:
         # The offset is the number of rows returned so far.
-        return list(self.present)[sum(self.given.values()) :]
+        return sorted(self.present)[sum(self.given.values()) :]
 
 
 @mutant(of=CursorPagination, breaks="no_duplicates", steps=3)
@@ -117,4 +117,4 @@ class NonUniqueCursor(CursorPagination):
     """The cursor is only a timestamp: a row is skipped if a page ends between two equal ones."""
 
     def remaining_rows(self) -> list[Row]:
-        return [row for row in self.present if self.cursor is None or row.time > self.cursor.time]
+        return [row for row in sorted(self.present) if self.cursor is None or row.time > self.cursor.time]

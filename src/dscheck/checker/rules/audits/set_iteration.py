@@ -22,7 +22,6 @@ from functools import cache, partial
 from types import BuiltinFunctionType, FunctionType, MethodDescriptorType, MethodType, MethodWrapperType
 from typing import Any, Final, NamedTuple
 
-from dscheck._compat.catalogue import relies_on_canonical_order
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.codec import SortedSet
 from dscheck.checker.notation.run import current_run
@@ -85,7 +84,7 @@ class SetOrders:
         """Return a set's members in the picked order. `only_first` says that only the first can matter."""
         self.has_met_set = True
         listed = self.list_canonically(members)
-        if (size := len(listed)) < 2 or relies_on_canonical_order(site.file):
+        if (size := len(listed)) < 2:
             return listed
         # `before(...)` has a run of its own, whose sets must keep their numbers.
         if not self._merges_equal and self._run is not current_run():

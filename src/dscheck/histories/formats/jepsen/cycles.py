@@ -94,7 +94,8 @@ def _iter_transactions(text: bytes) -> Iterator[_Transaction]:
         if _ELLIPSIS.search(fields):
             raise HistoryError("a part of the transaction is left out", line=line, fix=_FIX)
         index = _INDEX.search(fields)
-        yield _Transaction(int(index[1]) if index else None, line, re.sub(rb"\s*\n\s*", b" ", source))
+        one_line = b" ".join(filter(None, map(bytes.strip, source.split(b"\n"))))
+        yield _Transaction(int(index[1]) if index else None, line, one_line)
         line += source.count(b"\n")
 
 
