@@ -12,6 +12,7 @@ from compatibility import catalogue_counterexamples as counterexamples
 from compatibility import catalogue_subclasses as subclasses
 from compatibility.distinct import list_distinct
 from dscheck import Verdict, explore, replay
+from dscheck._compat.catalogue import list_renamed_methods
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.models import at_revision
@@ -90,7 +91,8 @@ def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, na
     record = RECORDS[release][name]
     subclass = subclasses.define(name, record["methods"], tmp_path)
     # The subclass overrides a renamed method under both names, and only one of them can be called.
-    result, called = subclasses.search(as_released(subclass, release), accept=["namesake"])
+    namesakes = [f"namesake:{current}" for current in list_renamed_methods(subclass).values()]
+    result, called = subclasses.search(as_released(subclass, release), accept=namesakes)
     assert (str(result.verdict), list(result.levels)) == (record["verdict"], record["levels"])
     assert [checked.name for checked in result.properties] == record["properties"].split()
     assert called == record["called"].split()

@@ -203,7 +203,8 @@ COMMANDS = {
     "sweep": [(1, "sweep lamps.py:Dim --top 1 --workers 1 --into swept")],
     "proof": [
         (0, "prove lamps.py:Lamps"),
-        (0, "prove lamps.py:Low"),
+        (0, "prove lamps.py:Low --top 2"),
+        (1, "prove lamps.py:Low"),
         (0, "prove lamps.py:Summed"),
         (1, "prove lamps.py:Dim"),
         (3, "prove pair.py --no-infer"),

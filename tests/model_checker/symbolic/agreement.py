@@ -16,7 +16,8 @@ COUNTED = ("states", "transitions", "terminal_states", "pruned", "frontier", "de
 
 def compare_engines(make: Make, *, layers: bool, **options: Any) -> tuple[Result, Result]:
     """Search with both engines, check that they agree, and return both results."""
-    explicit = explore(make(), workers=1, coverage=True, **options)
+    # Only the explicit engine would walk beyond a depth.
+    explicit = explore(make(), workers=1, coverage=True, auto_walks=False, **options)
     symbolic = explore(make(), engine="symbolic", layers=layers, coverage=layers, **options)
     check(explicit, symbolic, make)
     return explicit, symbolic

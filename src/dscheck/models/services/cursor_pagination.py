@@ -66,7 +66,7 @@ class CursorPagination(Model):
 
     def remaining_rows(self) -> list[Row]:
         """Return the rows after the cursor, in the order of their sort keys."""
-        return [row for row in sorted(self.present) if self.cursor is None or row > self.cursor]
+        return sorted(row for row in self.present if self.cursor is None or row > self.cursor)
 
     # -- properties
 
@@ -117,4 +117,4 @@ class NonUniqueCursor(CursorPagination):
     """The cursor is only a timestamp: a row is skipped if a page ends between two equal ones."""
 
     def remaining_rows(self) -> list[Row]:
-        return [row for row in sorted(self.present) if self.cursor is None or row.time > self.cursor.time]
+        return sorted(row for row in self.present if self.cursor is None or row.time > self.cursor.time)
