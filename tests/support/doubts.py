@@ -2,9 +2,9 @@
 
 from dscheck import Verdict
 
-_OF_COVERAGE = {
+_UNKNOWN_TO_ORACLES = {
     *("no-property", "never-enabled", "vacuous", "unreached"),
-    *("unused-budget", "unused-method", "unreached-position"),
+    *("unused-budget", "unused-method", "unreached-position", "stored-copy"),
 }
 
 
@@ -23,9 +23,9 @@ def name_doubts(result):
 
 
 def decide_without_coverage(result):
-    """Return the verdict that an oracle gives, which does not know whether all parts were exercised."""
+    """Return the verdict that an oracle gives, which has no lint and does not know what was exercised."""
     if result.verdict is not Verdict.UNDECIDED:
         return result.verdict
     kinds = {name.partition(":")[0] for name in name_doubts(result)}
     is_complete = result.is_finished and result.states and not result.unchecked_liveness
-    return Verdict.HOLDS if is_complete and kinds <= _OF_COVERAGE else Verdict.UNDECIDED
+    return Verdict.HOLDS if is_complete and kinds <= _UNKNOWN_TO_ORACLES else Verdict.UNDECIDED
