@@ -4,7 +4,8 @@ from dscheck import Verdict
 
 _UNKNOWN_TO_ORACLES = {
     *("no-property", "never-enabled", "vacuous", "unreached"),
-    *("unused-budget", "unused-method", "unreached-position", "stored-copy"),
+    *("unused-budget", "unused-method", "unreached-position"),
+    *("stored-copy", "constant-comparison"),
 }
 
 
