@@ -173,4 +173,4 @@ def test_output_survives_an_ascii_terminal(here: Path) -> None:
 
 
 def test_text_stays_text_in_graphviz():
-    assert quote('C:\\new "a" &lt;\nb') == r'"C:\\new \"a\" &amp;lt;\lb"'
+    assert quote('dir\\new "a" &lt;\nb') == r'"dir\\new \"a\" &amp;lt;\lb"'
