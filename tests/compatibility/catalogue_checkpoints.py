@@ -21,7 +21,7 @@ _CONTINUATION_BYTES = bytes(range(128, 256))
 def write(release: Path) -> None:
     with TemporaryDirectory() as folder, ZipFile(release / ARCHIVE, "w") as archive:
         for name in models.names():
-            explore(name, states=STATES, checkpoint=Path(folder, name), every=1e-6, workers=1)
+            explore(name, states=STATES, checkpoint=Path(folder, name), checkpoint_interval=1e-6, workers=1)
             for file in (f"{name}/search.json", f"{name}/journal"):
                 archive.writestr(ZipInfo(file), Path(folder, file).read_bytes(), ZIP_DEFLATED)
 

@@ -82,7 +82,6 @@ members.py, member_code.py, code_names.py, source.py and bytecode.py examine cla
     model revision     a numbered version of a catalogue model
 """
 
-from dscheck._compat import aliases
 from dscheck.checker.notation.actions import action, choose, receive, require
 from dscheck.checker.notation.counters import Counter, counter
 from dscheck.checker.notation.formulas import Formula, all_of, any_of, enabled, implies, now, taken, until
@@ -181,6 +180,3 @@ __all__ = [
     "view",
     "volatile",
 ]
-
-# Keeps `counted`, the name that the module `pinned` had in an earlier release, importable.
-aliases.modules({f"{__name__}.counted": f"{__name__}.pinned"})

@@ -18,7 +18,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Self, cast
 
-from dscheck._compat import aliases
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.values import NotAValue, key
 from dscheck.common.errors import ModelError
@@ -51,7 +50,6 @@ def _as_reflected_int(operation: Any) -> Any:
     return lambda self, other: operation(other, self.value)
 
 
-@aliases.attributes({"settle": "prepare_write"})
 class Counter(NotAValue):
     """The value of a counter variable. Like an int, it is unaffected by later changes of the variable.
 
@@ -62,7 +60,6 @@ class Counter(NotAValue):
     _invalid_reason = "a counter, whose value differs from state to state; write .value to read it"
     _imitated_class = int
 
-    @aliases.keywords({"than": "base", "more": "offset"})
     def __init__(self, place: Place, base: Place | None, offset: int) -> None:
         """Create the counter of the variable or table entry `place`.
 

@@ -13,7 +13,6 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._compat import aliases
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import with_precision
@@ -77,7 +76,6 @@ no existing call. So never add a name here.
 
 @interruptible
 @model_parameters_first(_RESERVED)
-@aliases.keywords({"every": "checkpoint_interval"})
 def explore(
     model: Model | type[Model] | str,
     *,

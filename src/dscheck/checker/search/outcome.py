@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._compat import aliases
 from dscheck._compat.reported_names import list_former_names
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.revisions import find_revision
@@ -55,7 +54,6 @@ def find_former_names(model: type[Model]) -> dict[str, str]:
     return list_former_names(model, {method.name for method in declared_in(model)})
 
 
-@aliases.attributes({"shown": "evidence", "numbers": "summary_rows", "facts": "summary_lines"})
 @dataclass(frozen=True, kw_only=True, repr=False)
 class ModelOutcome(Outcome):
     """A verdict on one model instance, with its counterexample if there is one."""

@@ -334,9 +334,9 @@ def model_parameters_first[Function: Callable[..., Any]](
                 cls = model.cls if isinstance(model, DeferredModel) else type(model)
                 return report_as_selected(function(*args, **named), cls, "", named.get("properties"))
             declared = parameters_of(cls)
-            # `keyword_aliases` are the former names of options. A keyword that is no option goes to the model
-            # even if it is not declared, so that the model reports the error.
-            options = {*signature(function).parameters, *getattr(function, "keyword_aliases", ())}
+            # A keyword that is no option goes to the model even if it is not declared, so that the model
+            # reports the error.
+            options = signature(function).parameters
             params = {
                 name: named.pop(name) for name in list(named) if name in declared or name not in options
             }

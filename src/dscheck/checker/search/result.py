@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from dscheck._compat import aliases
 from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED
@@ -34,15 +33,6 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 
-@aliases.attributes({"promises": "properties"})
-@aliases.fields(
-    {
-        "ended": "terminal_states",
-        "unjudged": "unchecked_liveness",
-        "is_rough": "trace_unminimized",
-        "unkept": "checkpoint_error",
-    }
-)
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Result(SearchOutcome):
     """The outcome of `explore`.

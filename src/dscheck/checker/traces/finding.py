@@ -7,7 +7,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck._compat import aliases
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Step
@@ -117,7 +116,6 @@ class Fairness:
         return " and ".join(listed) or "no fairness"
 
 
-@aliases.attributes({"whom": "arguments_text"})
 @dataclass(frozen=True, slots=True)
 class Finding:
     """A violated property, or an exception of the model."""

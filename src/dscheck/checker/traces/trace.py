@@ -18,7 +18,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import asdict, astuple, dataclass, field, replace
 from typing import Any
 
-from dscheck._compat import aliases
 from dscheck.checker.notation.processes.calls import LOST_REPLY, NO_FAULT
 from dscheck.checker.traces.changes import format_change
 from dscheck.checker.traces.itf_values import EncodedValues
@@ -72,7 +71,6 @@ class ListingChange:
 _VERBS = {"invoke": "invokes", "respond": "gets", "abandon": "gives up", "fail": "fails"}
 
 
-@aliases.fields({"told": "text"})
 @dataclass(frozen=True, slots=True)
 class OperationEvent:
     """The invocation or completion of a client operation."""
@@ -148,8 +146,6 @@ class TraceCall:
         return f"{text}, but {self.fault}" if self.fault else text
 
 
-@aliases.attributes({"is_beside": "is_irrelevant"})
-@aliases.fields({"gone": "removed", "beside": "irrelevant"})
 @dataclass(frozen=True, slots=True)
 class Step:
     """One step of a trace, with its effects."""
@@ -226,7 +222,6 @@ class Step:
         """Whether the violation may depend on this step, given what the later steps read."""
         return self.irrelevant is not None
 
-    @aliases.keywords({"what": "effect"})
     def is_irrelevant(self, effect: str) -> bool:
         """Return whether the violation does not depend on this variable or message of the step."""
         return self.irrelevant is None or effect in self.irrelevant

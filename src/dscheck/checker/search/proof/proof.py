@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import Annotated, Any, Final
 
-from dscheck._compat import aliases
 from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof import inference_report
@@ -128,9 +127,6 @@ class ProofStats:
     """The total number of possible values of these slots."""
 
 
-@aliases.fields(
-    {"unseen": "unchecked_properties", "gap": "cti", "reach": "base_case", "questions": "solver_queries"}
-)
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Proof(ModelOutcome):
     """The outcome of `prove`.
