@@ -48,7 +48,7 @@ class RenamedProperty(str):
 @cache
 def read_table() -> dict[str, dict[str, str]]:
     """Return the current names by model name and former name."""
-    return dict(json.loads(Path(__file__).with_name("catalogue_names.json").read_bytes()))
+    return dict(json.loads(Path(__file__).parents[1].joinpath("common", "former_names.json").read_bytes()))
 
 
 def is_in_catalogue(definition: object) -> bool:

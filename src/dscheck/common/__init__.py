@@ -26,6 +26,7 @@
     packages.py          finds its package, and the file of a dotted name
     files.py             atomic writes, backups and new folders
     stored.py            the versions of stored formats, and a checked reader
+    migration.py         brings the files of earlier releases into today's form, with former_names.json
     checkpoints.py       the errors, the files and the lock of a checkpoint
     limits.py            time and memory limits
     phases.py            divides the CPU time among nested phases

@@ -7,7 +7,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-
 if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Step
 

@@ -7,6 +7,7 @@ again there, with the new options appended, so that they override the stored one
 from __future__ import annotations
 
 import os
+from functools import partial
 from pathlib import Path
 
 import click
@@ -15,6 +16,7 @@ from dscheck.cli.options.checkpoints import read_command, split_off_program
 from dscheck.cli.options.common import OppositeFlagsError
 from dscheck.cli.usage import UsageCommand
 from dscheck.common.checkpoints import CheckpointError
+from dscheck.common.migration import migrate_arguments
 from dscheck.common.option_names import qualify_flag
 
 
@@ -45,6 +47,7 @@ def resume(ctx: click.Context, /, folder: Path, options: tuple[str, ...]) -> Non
     # The qualified flag works even if the model has a parameter `checkpoint`.
     flag = qualify_flag("--checkpoint") if command.name == "explore" else "--checkpoint"
     arguments, program = split_off_program(command.arguments)
+    arguments = migrate_arguments(arguments, command.release, partial(_load_model, original))
     added = [flag, checkpoint, *options, *program]
     try:
         context = original.make_context(command.name, [*arguments, *added], ctx.parent)
@@ -61,6 +64,16 @@ def _find_command(ctx: click.Context, name: str, folder: Path) -> click.Command:
     if command is None or all(param.name != "checkpoint" for param in command.params):
         raise CheckpointError(f"{folder} is a checkpoint of {name!r:.40}, which has none: upgrade dscheck")
     return command
+
+
+def _load_model(command: click.Command, arguments: list[str]) -> type | None:
+    """Return the class of the model that the arguments name; None if the command takes no model."""
+    if command.name != "explore":
+        return None
+    from dscheck.cli.options.models import ModelCommand  # lazily: a fault test needs no model checker
+
+    assert isinstance(command, ModelCommand)
+    return command.load_model(arguments)
 
 
 def _drop_strictness(arguments: list[str]) -> list[str]:

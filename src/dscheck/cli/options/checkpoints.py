@@ -31,6 +31,8 @@ class StoredCommand(NamedTuple):
     """Such as `explore`."""
     arguments: list[str]
     working_directory: Path
+    release: str | None
+    """The version of dscheck that stored it, if the file states that."""
 
 
 @contextmanager
@@ -53,7 +55,7 @@ def store_command(ctx: click.Context, folder: Path | None) -> Iterator[None]:
         yield
         return
     command = {
-        "schema": COMMAND.schema,
+        **COMMAND.header(),
         "command": ctx.command.name,
         "folder": str(Path.cwd()),
         "arguments": ctx.meta[ARGUMENTS],
@@ -131,10 +133,11 @@ def split_off_program(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
 
 
 def read_command(folder: Path) -> StoredCommand | None:
-    """Return None if no command is stored. Releases up to 0.8.0 stored only `explore`, without its name."""
-    shape = {"command?": str, "folder": str, "arguments": [str]}
+    """Return None if no command is stored."""
+    shape = {"dscheck?": str, "command?": str, "folder": str, "arguments": [str]}
     stored = read_checkpoint_file(folder / _COMMAND_FILE, COMMAND, shape)
     if stored is None:
         return None
     stored = restore(stored, folder / _COMMAND_FILE)
-    return StoredCommand(stored.get("command", "explore"), stored["arguments"], Path(stored["folder"]))
+    name = stored.get("command", "explore")
+    return StoredCommand(name, stored["arguments"], Path(stored["folder"]), stored.get("dscheck"))

@@ -103,6 +103,11 @@ class ModelCommand(SectionedCommand):
         ctx.meta[REFERENCE] = reference
         return super().parse_args(ctx, args)
 
+    def load_model(self, args: list[str]) -> type[Model]:
+        """Return the class of the model that the arguments name, and not that of its mutant."""
+        reference, _ = self._find_model_and_mutant(args, may_load=True)
+        return load(reference)
+
     def invoke(self, ctx: click.Context) -> Any:
         folder = ctx.params.get("checkpoint")
         is_stored = folder is not None and Path(folder, "search.json").exists()
