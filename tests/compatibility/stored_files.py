@@ -13,8 +13,9 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import dscheck
-from compatibility.other_surface import INPUTS
 from support.command import dscheck as run
+
+INPUTS = Path(__file__).with_name("inputs")
 
 _CONVERSIONS = {
     "register": ("jsonl", "jepsen-edn", "jepsen-json", "csv"),

@@ -11,9 +11,9 @@ from unittest.mock import patch
 import pytest
 
 from dscheck import DscheckError, explore, replay
-from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.cli.loading import load, mutant_of
+from dscheck.common import stored as stored_formats
 from dscheck.common.version import version
 from dscheck.sweep.runner import LocalRunner
 from support.command import dscheck

@@ -8,15 +8,23 @@ from pathlib import Path
 
 import pytest
 
-from compatibility.snapshot import ungrouped
 from dscheck import explore, prove
 from dscheck.checker.catalogue import model_class
 from dscheck.cli import main
 from dscheck.cli.options.name_conflicts import reserved
 from support.command import dscheck
 
-FIRST = Path(__file__).with_name("releases") / "2658974"
-ORIGINAL = ungrouped((FIRST / "commands.txt").read_text("utf-8").splitlines())
+ORIGINAL_FLAGS = {
+    "explore": "audit coverage deadlock depth dot engine help html json junit layers length memory mermaid "
+    "mutant no-deadlock no-layers no-progress progress property sarif seed states svg time walks workers",
+    "graph": "depth dot graphml help limit mutant svg",
+    "prove": "help houdini html json k memory mutant no-progress progress property search time",
+}
+ORIGINAL_KEYWORDS = {
+    explore: "depth states time memory workers walks length seed audit deadlock properties coverage engine "
+    "layers progress",
+    prove: "k houdini properties time memory search progress",
+}
 SOURCE = """
 from dscheck import Model, action, always, mutant, param, require, var
 
@@ -69,7 +77,7 @@ def result_of(*arguments: object) -> dict:
 
 @pytest.mark.parametrize("command", ["explore", "graph", "prove"])
 def test_only_the_original_flags_are_reserved(command):
-    original = {one.split()[1].rstrip("=") for one in ORIGINAL if one.startswith(f"{command}: --")}
+    original = {f"--{name}" for name in ORIGINAL_FLAGS[command].split()}
     assert reserved(main.get_command(None, command)) == original
     assert {"disk", "every", "checkpoint", "cluster", "symmetry"} <= set(LATER)
 
@@ -77,9 +85,7 @@ def test_only_the_original_flags_are_reserved(command):
 @pytest.mark.slow
 @pytest.mark.parametrize("function", [explore, prove])
 def test_later_keywords_go_to_the_model(function):
-    lines = (FIRST / "python.txt").read_text("utf-8").splitlines()
-    [original] = [line for line in lines if line.startswith(f"dscheck:{function.__name__}(")]
-    later = {name for name in inspect.signature(function).parameters if f" {name}=" not in original}
+    later = inspect.signature(function).parameters.keys() - ORIGINAL_KEYWORDS[function].split()
     for name in (later | {"disk"}) - {"model", "params"}:
         assert function(model_with(name), **{name: 3}).params == {name: 3}
         assert function(model=model_class("./mine.py")).params == {name: 1}

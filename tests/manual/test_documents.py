@@ -23,7 +23,6 @@ from runpy import run_path
 
 import pytest
 
-from compatibility.python_surface import PUBLIC_MODULES, list_imports
 from dscheck.checker.catalogue import model_class, names
 from manual.markdown_examples import (
     Session,
@@ -226,6 +225,26 @@ def test_paths_in_the_page_on_development_exist() -> None:
     paths = re.findall(r"`([a-z_]+/[a-z_/.]*)`", text)
     assert paths
     assert [path for path in paths if not (ROOT / path).exists() and not (PACKAGE / path).exists()] == []
+
+
+PUBLIC_MODULES = (
+    "dscheck",
+    "dscheck.models",
+    "dscheck.recording",
+    "dscheck.services",
+    "dscheck.specifications",
+    "dscheck.testing",
+)
+IMPORT = re.compile(r"^\s*from (dscheck[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
+
+
+def list_imports(text: str) -> list[tuple[str, str]]:
+    """Return (module, name) for each name that a page or a source file imports from dscheck."""
+    return [
+        (module, name)
+        for module, names in IMPORT.findall(text)
+        for name in re.findall(r"(?:^|[(,])\s*(\w+)", names.partition("#")[0])
+    ]
 
 
 def list_public_names() -> set[tuple[str, str]]:

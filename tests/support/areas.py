@@ -70,7 +70,7 @@ AREAS = {
     ),
     "manual": Area(
         ("docs/", "mkdocs.yml", "README.md", "history.edn", "CONTRIBUTING.md", ".ci/", ".github/"),
-        uses=(*_ALL_SOURCE, "compatibility"),
+        uses=_ALL_SOURCE,
     ),
     "structure": Area(("tests/budgets.toml",)),
 }

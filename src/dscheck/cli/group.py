@@ -21,7 +21,7 @@ from click.shell_completion import CompletionItem
 from dscheck.cli.import_guard import default_sigint
 from dscheck.cli.memory import memory_guard
 from dscheck.cli.output.console import prepare_streams, show, silence, write_stream
-from dscheck.cli.usage import UsageCommand, format_usage_error, list_usual_options
+from dscheck.cli.usage import format_usage_error, list_usual_options
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import preserve_interrupts, sigterm_as_interrupt
 from dscheck.common.option_names import format_flag, qualify_flag, use_formatter
@@ -80,7 +80,7 @@ _COMMANDS_BY_TASK: Final = {
 _COMMANDS: Final = dict(sorted(item for commands in _COMMANDS_BY_TASK.values() for item in commands.items()))
 
 
-class LazyGroup(UsageCommand, click.Group):
+class LazyGroup(click.Group):
     """A command group that imports a command only when it is used, to keep start-up fast."""
 
     _owns_process = False
@@ -187,6 +187,9 @@ def _report_errors(ctx: click.Context) -> Iterator[None]:
     try:
         try:
             yield
+        except click.exceptions.NoArgsIsHelpError as error:
+            show([Line("plain", line) for line in error.message.split("\n")], err=True)
+            ctx.exit(error.exit_code)
         except (click.UsageError, DscheckError) as error:
             from dscheck.cli.slips import explain_error
 

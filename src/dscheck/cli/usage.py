@@ -1,4 +1,4 @@
-"""The short help and usage errors, with the same text and exit code under every version of click."""
+"""The short help, and the text of usage errors."""
 
 from __future__ import annotations
 
@@ -6,18 +6,7 @@ from io import StringIO
 
 import click
 
-from dscheck.cli.output.console import show
-from dscheck.common.text import Line, escape_unprintable
-
-
-class UsageCommand(click.Command):
-    """A command for which `no_args_is_help` is an error. Click 8.1 would exit with 0, which means "holds"."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if not args and self.no_args_is_help and not ctx.resilient_parsing:
-            show([Line("plain", line) for line in ctx.get_help().split("\n")], err=True)
-            ctx.exit(click.UsageError.exit_code)
-        return super().parse_args(ctx, args)
+from dscheck.common.text import escape_unprintable
 
 
 def list_usual_options(ctx: click.Context) -> list[tuple[str, str]]:

@@ -15,6 +15,7 @@
     redaction.py         masks secrets in all that is saved or printed
     secret_values.py     decides what is a secret
     spelling.py          tolerant matching of names, and suggestions
+    renamed_members.py   refuses an override under a former name
     options.py           declares options on the fields of a request
     shared_options.py    the options that several commands have
     option_names.py      spells an option in a message, as a flag or a keyword

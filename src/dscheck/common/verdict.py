@@ -17,8 +17,6 @@ class Verdict(Enum):
     """No violation was found, but the check was cut short, was a sample, or tested nothing."""
     INVALID = "at fault"
     """The model or the input is invalid, so nothing was checked.  JSON calls it `at fault`."""
-    AT_FAULT = INVALID
-    """The former name of INVALID."""
 
     def __str__(self) -> str:
         return self.value

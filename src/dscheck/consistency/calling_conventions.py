@@ -13,6 +13,7 @@ history that passes under either convention.
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -22,7 +23,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck._compat.overrides import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.extras import build_call
@@ -52,12 +52,17 @@ class _Arguments(tuple[Any, ...]):
     is_unpacked = False
 
     def __iter__(self) -> Iterator[Any]:
-        self.is_unpacked |= not is_called_by_dscheck()
+        self.is_unpacked |= not _is_called_by_dscheck()
         return super().__iter__()
 
     def __getitem__(self, index: Any) -> Any:
-        self.is_unpacked |= not is_called_by_dscheck()
+        self.is_unpacked |= not _is_called_by_dscheck()
         return super().__getitem__(index)
+
+
+def _is_called_by_dscheck() -> bool:
+    """Return whether the function that calls this was itself called by dscheck, and not by a user's code."""
+    return str(sys._getframe(2).f_globals.get("__name__")).startswith("dscheck.")
 
 
 @dataclass(slots=True)

@@ -16,7 +16,6 @@ from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
-from dscheck._compat import aliases
 from dscheck.common.account import Account, Omission, name_doubt
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
@@ -131,7 +130,6 @@ class Subject:
         return type(None), ()
 
 
-@aliases.attributes({"promise": "level"})  # the field's name in earlier releases
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LevelResult:
     """The result for one consistency level."""

@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
-from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.lazy import LazyModule
@@ -70,25 +69,7 @@ else:
     orders = LazyModule("dscheck.consistency.orders")
     page = LazyModule("dscheck.consistency.reports.page")
 
-_FORMER_FIELDS: Final = {
-    "left_out": "omitted_operations",
-    "asked": "requested_levels",
-    "judgements": "level_results",
-    "strongest_kept": "strongest_satisfied",
-    "weakest_broken": "weakest_violated",
-    "cut": "abort_reason",
-}
-"""The names of fields in earlier releases, which keep working. `_FORMER_MEMBERS` has those of methods."""
-_FORMER_MEMBERS: Final = {
-    "open_kept": "undecided_stronger",
-    "open_broken": "undecided_weaker",
-    "judgement": "level_result",
-    "of": "filter_by_verdict",
-}
 
-
-@aliases.attributes(_FORMER_MEMBERS)
-@aliases.fields(_FORMER_FIELDS)
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Verification(Outcome):
     """The outcome of `verify`."""
@@ -233,7 +214,6 @@ class Verification(Outcome):
         names = (result.level for result in self.filter_by_verdict(Verdict.UNDECIDED))
         return [name for name in names if name not in MEASURING_LEVELS]
 
-    @aliases.keywords({"promise": "level"})
     def level_result(self, level: str) -> LevelResult:
         """Return the result for one level.
 

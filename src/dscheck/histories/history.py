@@ -21,7 +21,6 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck._compat.history_fields import keep_former_fields
 from dscheck.common.account import Account, Omission
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.values import NIL, Codes, Values
@@ -148,8 +147,6 @@ class Alternative:
     """For one without `doubts`: what `--accept` takes to rule it out, so that a violation stands."""
 
 
-# The decorator keeps two fields of earlier releases working, as views of `alternatives`.
-@keep_former_fields(Alternative)
 @dataclass(frozen=True, slots=True)
 class History:
     """A history, stored as columns with one row per operation, in invocation order.

@@ -119,8 +119,6 @@ FORMATS_BY_NAME: Final = {
 - Optionally `write(history: History, file: IO[str]) -> None`, and `BINARY = True` if it writes bytes.
 - Optionally `CHECKED = True`, if the reader enforces the rules of `validation` itself.
 """
-FORMATS: Final = tuple(entry.module for entry in FORMATS_BY_NAME.values())
-"""The registry as earlier releases had it."""
 
 _TABLES: Final = ("csv", "json", "xlsx", "parquet", "sqlite", "duckdb", "otel")
 """The formats whose rows may have been sorted, so that their order says nothing about the calls."""

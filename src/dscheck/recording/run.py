@@ -21,7 +21,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
-from dscheck._compat import aliases
 from dscheck.common.account import Account, Doubt, parse_accepted
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import create_folder
@@ -168,7 +167,6 @@ class Run:
     consistency: str | Sequence[str] = ()
     """The levels that `dscheck verify FOLDER` checks instead of the system's. They are only saved."""
 
-    @aliases.keywords({"told": "report"})
     def record(
         self,
         into: Path,

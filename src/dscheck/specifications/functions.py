@@ -85,11 +85,6 @@ class ResultKind(Enum):
     FIELDS = auto()
     """A map of optional fields, or a short form of it. The data type interprets it."""
 
-    # Former names.
-    NOTHING = ACKNOWLEDGEMENT
-    DONE = SUCCESS
-    TRUTH = BOOLEAN
-
 
 class Effect(Enum):
     """What a function does to the state."""

@@ -12,9 +12,8 @@ A `dequeue` that returned None is pure, because it is possible only if the queue
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
-from functools import wraps
-from typing import Any, ClassVar, Final, cast
+from collections.abc import Hashable, Iterable
+from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.collection import CollectionSpecification
@@ -145,18 +144,6 @@ class TotalQueue(UnorderedQueue):
     name = "total-queue"
 
 
-def _accept_positional_order[Init: Callable[..., None]](init: Init) -> Init:
-    """Keep `PriorityQueue(False)` working: `largest_first` was the only argument in early releases."""
-
-    @wraps(init)
-    def wrapper(self: Any, *args: Any, **keywords: Any) -> None:
-        if len(args) == 1 and isinstance(args[0], bool):
-            args = (None, *args)
-        init(self, *args, **keywords)
-
-    return cast(Init, wrapper)
-
-
 class PriorityQueue(CollectionSpecification):
     """A queue that returns its greatest element first, or its least with `largest_first=False`.
 
@@ -179,7 +166,6 @@ class PriorityQueue(CollectionSpecification):
     )
     ordered = False
 
-    @_accept_positional_order
     def __init__(self, initial: Iterable[Any] | None = None, largest_first: bool = True) -> None:
         super().__init__(initial)
         self.largest_first = largest_first

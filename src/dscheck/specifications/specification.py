@@ -6,11 +6,10 @@ from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from fractions import Fraction
-from types import FunctionType
 from typing import Any, ClassVar, Final
 
-from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
+from dscheck.common.renamed_members import refuse_renamed_members
 from dscheck.specifications.equality import same
 from dscheck.specifications.functions import Function, Synonym, simplify_name
 
@@ -198,9 +197,7 @@ class Specification:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        # A subclass may override a method under its name in an earlier release.
-        overrides.link_methods(cls, _FORMER_METHOD_NAMES, optional=("validate_call", "restricted_to"))
-        _accept_both_names(cls)
+        refuse_renamed_members(cls)
         _apply_declarations(cls)
 
     def initial(self) -> Hashable:
@@ -320,23 +317,3 @@ def _without_taken_synonyms(cls: type[Specification]) -> tuple[Function, ...]:
         replace(item, synonyms=tuple(filter(is_free, item.synonyms))) if item in inherited else item
         for item in cls.declarations
     )
-
-
-_FORMER_METHOD_NAMES: Final = {"fault": "validate_call", "knowing": "restricted_to", "holding": "make_state"}
-"""The current name for each former one. Only some subclasses have `make_state`."""
-
-
-def _accept_both_names(cls: type) -> None:
-    """Let a class's methods take both `call=` and the former `asked=`, whichever they were written with."""
-    for name in ("step", "validate_call", "fault", "is_pure", "is_blind"):
-        method = vars(cls).get(name)
-        if isinstance(method, FunctionType):
-            code = method.__code__
-            parameters = {"call", "asked"}.intersection(code.co_varnames[: code.co_argcount])
-            if len(parameters) == 1:
-                renamed = {"asked": "call"} if "call" in parameters else {"call": "asked"}
-                setattr(cls, name, aliases.keywords(renamed)(method))
-
-
-overrides.link_methods(Specification, _FORMER_METHOD_NAMES)
-_accept_both_names(Specification)

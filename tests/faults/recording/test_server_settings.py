@@ -113,16 +113,6 @@ def test_a_users_system_gets_the_settings_that_it_reads() -> None:
         pass
 
 
-def test_an_attribute_of_an_older_system_is_not_taken_for_its_settings() -> None:
-    class Older(Own):
-        server_settings = {"sync": "daily"}  # noqa: RUF012
-
-    with Older.started() as system:
-        assert system.mode == "daily"
-    with pytest.raises(DscheckError, match="no setting sync"), Older.started(settings={"sync": "never"}):
-        pass
-
-
 @pytest.mark.parametrize(
     ("name", "settings", "query", "expected"),
     [

@@ -15,9 +15,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.acknowledgements import (
     AMBIGUOUS,
-    RESULT_KINDS,
     ResultKind,
     interpret_result,
+    list_result_kinds,
 )
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.verify import verify
@@ -43,7 +43,7 @@ def build_sequential(operations: list[tuple[str, Any, Any]]) -> History:
 @pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("name", CLIENTS)
 def test_acknowledgements_do_not_change_the_verdict(name: str) -> None:
-    kinds, random = RESULT_KINDS[name], Random(name)
+    kinds, random = list_result_kinds(name), Random(name)
     verdicts = set()
     for _ in range(60):
         operations = run_sequentially(by_name(name), CLIENTS[name], random.randint(4, 12), random)

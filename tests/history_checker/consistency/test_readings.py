@@ -66,17 +66,6 @@ def test_only_the_doubt_whose_reading_disagrees_remains():
     ]
 
 
-def test_the_former_fields_are_views_of_the_alternatives():
-    history = stale_reads("x")
-    doubt = Omission("a guess", 1, "ambiguous", may_hide_violation=True, name="guess")
-    history = with_doubts(replace(history, alternatives=(forgetting(history, 2),)), [doubt], lambda one: one)
-    assert history.other_readings.omissions == (doubt,)
-    assert history.suspects[0].reading().outcome[2] != history.outcome[2]
-    assert verify(replace(history, suspects=history.suspects)).verdict is UNDECIDED
-    assert verify(replace(history, suspects=())).verdict is VIOLATED
-    assert replace(history, other_readings=None).other_readings is None
-
-
 CONDITIONAL = "client,op,key,value,expected_version,version,status,error"
 
 

@@ -78,14 +78,6 @@ def test_only_some_errors_mean_that_a_read_found_nothing(function, error, no_eff
     assert recorder.history.operation(0).outcome == outcome
 
 
-def test_former_names_of_a_call():
-    recorder = Recorder()
-    with recorder.call("read") as call:
-        call.tell(1)
-    assert list_calls(recorder) == [("read", None, None, 1)]
-    assert recorder.client().process() == '"MainThread"'
-
-
 def test_defaults_and_conditions_raise_no_false_alarm():
     recorder = Recorder()
     store = recorder.watch(Store())

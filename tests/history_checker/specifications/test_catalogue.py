@@ -12,9 +12,6 @@ from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name
-from dscheck.specifications.key_value import KeyValue, RestrictedKeyValue
-from dscheck.specifications.queue import FifoQueue
-from dscheck.specifications.specification import Call
 
 MINE = """
 from dscheck.specifications.specification import Specification
@@ -99,34 +96,6 @@ def test_history_hints_apply_to_every_spelling_of_the_name(name: str) -> None:
         assert vars(build_specification(history, queue)) == vars(
             by_name("priority-queue", largest_first=False)
         )
-
-
-@pytest.mark.parametrize("in_mixin", [False, True])
-@pytest.mark.parametrize(
-    ("former", "current", "arguments"),
-    [
-        ("fault", "validate_call", (Call("peek", None, None),)),
-        ("knowing", "restricted_to", ((), ())),
-        ("holding", "make_state", ((),)),
-    ],
-)
-def test_an_override_is_called_under_both_names(
-    former: str, current: str, arguments: tuple[object, ...], in_mixin: bool
-) -> None:
-    for name in (former, current):
-        body = {name: lambda self, *_: "overridden"}
-        bases = (type("Mixin", (), body), FifoQueue) if in_mixin else (FifoQueue,)
-        specification = type("Custom", bases, {} if in_mixin else body)()
-        assert getattr(specification, former)(*arguments) == "overridden"
-        assert getattr(specification, current)(*arguments) == "overridden"
-
-
-def test_an_override_under_the_former_name_can_call_super() -> None:
-    class Custom(KeyValue):
-        def knowing(self, functions, results):  # type: ignore[no-untyped-def]
-            return super().knowing(functions, results)  # type: ignore[misc]
-
-    assert isinstance(Custom().restricted_to(["append"], []), RestrictedKeyValue)
 
 
 @pytest.mark.parametrize(

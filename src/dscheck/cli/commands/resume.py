@@ -14,13 +14,12 @@ import click
 
 from dscheck.cli.options.checkpoints import read_command, split_off_program
 from dscheck.cli.options.common import OppositeFlagsError
-from dscheck.cli.usage import UsageCommand
 from dscheck.common.checkpoints import CheckpointError
 from dscheck.common.migration import migrate_arguments
 from dscheck.common.option_names import qualify_flag
 
 
-@click.command(cls=UsageCommand, no_args_is_help=True, context_settings={"ignore_unknown_options": True})
+@click.command(no_args_is_help=True, context_settings={"ignore_unknown_options": True})
 @click.argument("folder", metavar="DIR", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.argument("options", metavar="[OPTIONS]...", nargs=-1, type=click.UNPROCESSED)
 @click.pass_context

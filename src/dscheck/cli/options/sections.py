@@ -10,7 +10,6 @@ import click
 
 from dscheck.cli.options.ineffective import describe_ineffective_options
 from dscheck.cli.output.console import show
-from dscheck.cli.usage import UsageCommand
 from dscheck.common.options import Case
 from dscheck.common.text import Line, escape_lines
 
@@ -51,7 +50,7 @@ class SectionedOption(click.Option):
         click.Option.add_to_parser(with_aliases, parser, ctx)
 
 
-class SectionedCommand(UsageCommand):
+class SectionedCommand(click.Command):
     """The base class of dscheck's commands."""
 
     def __init__(self, *args: Any, main_options: Sequence[str] = (), **attributes: Any) -> None:

@@ -12,12 +12,9 @@ actor returns a future at once, and `gather` waits for the results:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any
 
-from dscheck._compat import overrides
 from dscheck.common.errors import DscheckError
-
-_FORMER_METHOD_NAMES: Final = {"send_along": "ship_class", "hire": "spawn", "abandon": "cancel"}
 
 Actor = Any
 """A handle to a stateful object on some machine."""
@@ -33,11 +30,6 @@ class ClusterError(DscheckError):
 
 class Cluster:
     """Runs tasks and actors. This base class simulates the cores one after another in this process."""
-
-    def __init_subclass__(cls) -> None:
-        """Make the names that methods had in earlier releases work for a subclass too."""
-        super().__init_subclass__()
-        overrides.link_methods(cls, _FORMER_METHOD_NAMES)
 
     def __init__(self, cores: int) -> None:
         self._cores = cores
@@ -76,6 +68,3 @@ class Cluster:
 
     def cancel(self) -> None:
         """Interrupt every thread that waits for the cluster."""
-
-
-overrides.link_methods(Cluster, _FORMER_METHOD_NAMES)

@@ -29,7 +29,6 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck._compat import aliases
 from dscheck.common.account import Account, Doubt, Guess, Omission, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.common.option_names import format_option
@@ -39,7 +38,6 @@ from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
-from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.key_value import KeyValue
 from dscheck.specifications.meanings import PUTS_AND_TAKES, declared_functions
@@ -66,10 +64,6 @@ def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
     """Return the kind of each function's results, unless they are observations of the state."""
     functions = declared_functions(model).values()
     return {function.name: function.result for function in functions if function.result not in _OBSERVATIONS}
-
-
-RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
-"""`list_result_kinds` of each built-in type. It exists only for its released name, `ANSWERS`."""
 
 
 def normalise_results(
@@ -249,7 +243,6 @@ def treat_true_as_acknowledgement(history: History, specification: Specification
     return None if account is history.account else replace(history, result=result, account=account)
 
 
-@aliases.keywords({"answer": "kind"})
 def interpret_result(value: Any, kind: ResultKind) -> Any:
     """Return True, False, None for a mere acknowledgement, AMBIGUOUS, or the value of a NUMBER."""
     if kind is ResultKind.BOOLEAN:

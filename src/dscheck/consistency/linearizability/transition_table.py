@@ -24,7 +24,6 @@ from typing import Any, Final, NoReturn
 
 import numpy as np
 
-from dscheck._compat import aliases
 from dscheck._engine import StepCache, ValueNumbers
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
@@ -65,7 +64,7 @@ class TransitionTable:
     def __init__(self, specification: Specification) -> None:
         self.specification = specification
         names = ("initial", "step", "validate_call", "is_pure", "is_blind", "describe")
-        self._methods = {name: aliases.direct(getattr(specification, name)) for name in names}
+        self._methods = {name: getattr(specification, name) for name in names}
         self._step = self._methods["step"]
         self.steps = StepCache(self.compute_successors, guide=self)
         """The engine's cache of transitions, which also runs the searches."""

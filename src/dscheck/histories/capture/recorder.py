@@ -23,7 +23,6 @@ from types import TracebackType
 from typing import Any, Final, Self, cast
 from weakref import WeakKeyDictionary, finalize
 
-from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.histories.capture.known_classes import infer_header, list_initial_entries
 from dscheck.histories.capture.log_file import Json, LogFile, RawEvent, SharedFile, snapshot_json
@@ -239,7 +238,6 @@ class SharedRecorder(Recorder):
     _File = SharedFile
 
 
-@aliases.attributes({"process": "acquire_process"})
 class Client:
     """A thread or task, and the names of the processes under which its calls are recorded.
 
@@ -265,7 +263,6 @@ class Client:
         return dumps(self._name if self._count == 1 else f"{self._name}/{self._count}")
 
 
-@aliases.attributes({"tell": "set_result"})
 class Call:
     """A call in progress.
 

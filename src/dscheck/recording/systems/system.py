@@ -20,11 +20,11 @@ from shutil import copy
 from types import FunctionType, ModuleType
 from typing import Any, ClassVar, Final, Self, cast
 
-from dscheck._compat import aliases, overrides
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
 from dscheck.common.redaction import create_password
+from dscheck.common.renamed_members import refuse_renamed_members
 from dscheck.harness.roles import name_replicas
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
@@ -81,42 +81,7 @@ def open_connection(host: Host, address: str, port: int) -> socket.socket:
     return connection
 
 
-_FORMER_NAMES: Final = {
-    "known_as": "consistency_names",
-    "election": "election_seconds",
-    "believes_clock": "supports_clock_skew",
-    "promotes": "supports_failover",
-    "has_one_process": "requires_single_process",
-    "ends_by": "stop_signal",
-    "usual": "default_workload",
-    "room": "schema_name",
-}
-"""The current name of each attribute that an earlier release called otherwise."""
-_ADDED_TO_SYSTEM: Final[Mapping[str, Any]] = {
-    **dict.fromkeys(
-        ("supports_clock_skew", "supports_failover", "requires_single_process", "stop_signal"), int
-    ),
-    **dict.fromkeys(("default_workload", "schema_name"), str),
-    **dict.fromkeys(("identify", "find_server"), overrides.METHOD),
-    "consistency_names": Mapping,
-    "has_leader": bool,
-    **dict.fromkeys(("election_seconds", "settle_seconds"), int | float),
-    "server_program": Program | None,
-    "server_settings": ServerSettings,
-}
-"""The members that were added after the first release, with their types.
-
-A user's older subclass may have a member of its own with such a name. Unless that has the right type,
-`overrides.separate_members` keeps it from overriding dscheck's: the user's code sees the user's member, and
-dscheck's code sees dscheck's. `METHOD` stands for a method with a fitting signature.
-"""
-_ADDED_TO_SESSION: Final = {"key_prefix": str, "table_prefix": str, "run_qualified": overrides.METHOD}
-"""The same for `Session`."""
-
-
-# The decorator and the metaclass let older code read and override attributes under their former names.
-@aliases.attributes(_FORMER_NAMES)
-class System(ABC, metaclass=aliases.Overridable):
+class System(ABC):
     """A system under test: either started for a run, or a user's server that is given by a URL.
 
     A subclass sets `name` and `levels`, and defines `start`, `session`, `version` and `answers`. A cluster
@@ -197,7 +162,7 @@ class System(ABC, metaclass=aliases.Overridable):
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        overrides.separate_members(cls, _ADDED_TO_SYSTEM, _FORMER_NAMES)
+        refuse_renamed_members(cls)
 
     def __init__(self, folder: Path, level: str = "", url: str = "", network: Network | None = None) -> None:
         """Configure the system without starting it.
@@ -354,7 +319,7 @@ class System(ABC, metaclass=aliases.Overridable):
             self.server_settings.require_read(self.name)
             self._confirm_server_settings()
 
-    def _confirm_server_settings(self) -> None:
+    def _confirm_server_settings(self) -> None:  # noqa: B027 - optional
         """Confirm the settings that the running servers use. Raises DscheckError if they ignore one."""
 
     def find_server(self) -> Path:
@@ -462,7 +427,6 @@ class Session(ABC):
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        overrides.separate_members(cls, _ADDED_TO_SESSION, {})
         if not (cls.transaction.__module__.startswith("dscheck.") or hasattr(cls, "acknowledge")):
             cls._rolls_back = True
         for name, member in list(vars(cls).items()):

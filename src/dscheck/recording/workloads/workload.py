@@ -20,8 +20,8 @@ from random import Random
 from types import FrameType
 from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
-from dscheck._compat import aliases, overrides
 from dscheck.common.errors import DscheckError
+from dscheck.common.renamed_members import refuse_renamed_members
 from dscheck.harness.revisions import Rules, find_rules
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
@@ -85,7 +85,6 @@ class Progress(Structure):
         self._last_error = message[:_MAX_ERROR_CHARS]
 
 
-@aliases.attributes({"dice": "random"})
 @dataclass(frozen=True, slots=True)
 class Client:
     """One client of a run. `Workload.act` gets it, and runs and records operations through it.
@@ -279,12 +278,7 @@ def summarize_error(error: BaseException) -> str:
     return str(error).strip().partition("\n")[0] or type(error).__name__
 
 
-_FORMER_NAMES: Final = {"filled": "key_table", "asks": "verify_level"}
-"""The current name of each attribute that an earlier release called otherwise."""
-
-
-@aliases.attributes(_FORMER_NAMES)
-class Workload(ABC, metaclass=aliases.Overridable):
+class Workload(ABC):
     """A generator of client operations. Subclasses implement `act`, which each client calls repeatedly.
 
     They should also implement `finish`, which reads all data at the end. This workload tests one counter:
@@ -326,8 +320,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        # A subclass for an earlier release may use these names for members of its own.
-        overrides.separate_members(cls, {"key_table": tuple | list, "verify_level": str}, _FORMER_NAMES)
+        refuse_renamed_members(cls)
 
     def __init__(self, keys: int, *, skew: float = 0.0, longest: int = 4) -> None:
         """Configure the workload.
@@ -367,7 +360,7 @@ class Workload(ABC, metaclass=aliases.Overridable):
     def act(self, client: Client) -> None:
         """Perform one step. Errors from the system may propagate; `client` records them."""
 
-    def finish(self, client: Client) -> None:
+    def finish(self, client: Client) -> None:  # noqa: B027 - optional
         """Read everything, so that lost data is noticed.
 
         It runs once for each node after all other clients have stopped, and again after an error. Here and

@@ -13,7 +13,6 @@ import inspect
 from types import FunctionType, MethodType
 from typing import Any, Final
 
-from dscheck._compat import aliases
 from dscheck.common.syntax import find_definition
 from dscheck.consistency.linearizability.refutation.symbolic import is_singleton
 from dscheck.specifications.specification import Specification
@@ -68,7 +67,7 @@ class _Subset:
 
     def _bind(self, member: Any) -> Any:
         if type(member) is FunctionType:
-            return aliases.direct(MethodType(member, self._specification))
+            return MethodType(member, self._specification)
         return member.__func__ if type(member) is staticmethod else member
 
     def allows_value(self, value: Any) -> bool:

@@ -14,7 +14,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, NoReturn
 
-from dscheck._compat import aliases
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Specification
 
 _SINGLETONS: Final = (None, True, False, UNKNOWN, REFUSED)
@@ -91,12 +90,12 @@ def list_paths(
     specification: Specification, state: Any, function: str, argument: Any, result: Any
 ) -> list[Path]:
     """Run `step` with each answer that `call.returned` can give. Raises NotSymbolicError if `step` raises."""
-    step, paths = aliases.direct(specification.step), []
+    paths = []
     pending: list[list[bool]] = [[]]
     for given in pending:  # it grows
         call = _SymbolicCall(function, argument, result, given)
         try:
-            after = step(state, call)
+            after = specification.step(state, call)
         except Exception as error:
             raise NotSymbolicError from error
         if after is not REFUSED:

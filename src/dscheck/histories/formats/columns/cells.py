@@ -22,7 +22,6 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
 
-from dscheck._compat import aliases
 from dscheck.common.formatting import with_article
 from dscheck.common.lexicon.cells import (
     ALL_BOOLEANS,
@@ -35,7 +34,6 @@ from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.status.meanings import Status, classify_error, lookup_status
 from dscheck.histories.history import FAIL, INFO, OK
-from dscheck.histories.sources.column import MISSING as MISSING
 from dscheck.histories.sources.json_objects import DECODER
 
 _EMPTY: Final = {*NULLS, *AMBIGUOUS_NULLS}
@@ -334,7 +332,3 @@ def is_empty(cell: Any) -> bool:
 def is_rounded(cell: Any) -> bool:
     """Return whether a spreadsheet rounded the cell's number to six digits, as in 1.70963E+12."""
     return isinstance(cell, str) and bool(_ROUNDED.fullmatch(cell))
-
-
-# The former name and keyword. A separate wrapper keeps `format_cell` fast.
-text_of = aliases.keywords({"held": "value"})(format_cell)

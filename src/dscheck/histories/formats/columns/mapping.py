@@ -18,7 +18,6 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from dscheck._compat import aliases
 from dscheck.common.lexicon.roles import ROLE_HEADERS, STORE_ROLES
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError, WrongOption
@@ -86,8 +85,6 @@ _UNIT_OPTION: Final = re.compile(r"(.*):(ns|us|ms|s)")
 _TIME_ROLES: Final[tuple[str, ...]] = ("time", "invoked", "returned", "duration", "ttl")
 
 
-@aliases.attributes({"described": "describe", "listed": "list_headers"})
-@aliases.fields({"rivals": "conflicts", "told": "explicit"})
 @dataclass(frozen=True, slots=True)
 class Roles:
     headers: Sequence[str]
@@ -187,7 +184,6 @@ def parse_mapping(columns: str | Mapping[str, str] | None) -> dict[str, str]:
     return dict(pairs)
 
 
-@aliases.keywords({"wanted": "mapping"})
 def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
     """Assign roles: first from `mapping`, then by header.
 
@@ -293,7 +289,6 @@ def _find_suffixed_times(
     return suffixed if count > 1 else {}
 
 
-@aliases.keywords({"wanted": "mapping"})
 def is_history(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
     # If a mapped column is missing, `assign_roles` would raise. An empty name maps no column.
     has_all = set(strip_units(mapping, headers).values()) <= {*headers, ""}

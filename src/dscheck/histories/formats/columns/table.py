@@ -20,13 +20,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck._compat import aliases
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.cells import is_error, parse_outcome
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions, returns_value
-from dscheck.histories.formats.columns.functions import parse_micro_kind as parse_micro_kind  # for _compat
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles, strip_units
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.parsing.intervals import Clock
@@ -44,15 +42,6 @@ _GENERIC_ROLES: Final = {"process", "time", "outcome", "ttl"}
 """Log lines that are not operations may have these roles too."""
 
 
-@aliases.attributes(
-    {
-        "check_asked": "check_arguments",
-        "each": "parse_column",
-        "of": "from_columns",
-        "of_operations": "filter_operations",
-        "tells": "mark_results",
-    }
-)
 @dataclass(frozen=True)
 class Table:
     name: str
@@ -76,7 +65,6 @@ class Table:
     """Whether the format allows a client to have several calls pending."""
 
     @classmethod
-    @aliases.keywords({"wanted": "mapping"})
     def from_columns(
         cls,
         path: Path,

@@ -62,7 +62,6 @@ from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
 NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"
 CHECKED: Final = True
-recognises: Final = score_native  # its name in earlier releases
 _WRITE_ERROR: Final = "the recorder stopped after a write error"
 
 
@@ -221,4 +220,4 @@ def _check_processes(history: History, columns: Columns) -> None:
         raise HistoryError(problem, file=history.name, line=int(history.line[row]))
 
 
-__all__ = ["CHECKED", "NAME", "SUMMARY", "read", "read_many", "recognises", "write"]
+__all__ = ["CHECKED", "NAME", "SUMMARY", "read", "read_many", "score_native", "write"]

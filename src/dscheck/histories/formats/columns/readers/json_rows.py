@@ -16,7 +16,6 @@ from dscheck._engine import TableSplitter
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.readers.porcupine import translate_porcupine
 from dscheck.histories.formats.columns.reading import read_rows
-from dscheck.histories.formats.detection import score_json_rows
 from dscheck.histories.history import History
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import transpose
@@ -26,7 +25,6 @@ from dscheck.histories.sources.wrapped import unwrap_rows
 
 NAME: Final = "json"
 SUMMARY: Final = "JSON logs of services: one object per row; map fields with --columns"
-recognises: Final = score_json_rows  # its name in earlier releases
 
 
 def read(

@@ -27,17 +27,16 @@ from dscheck.common.account import Omission
 from dscheck.common.formatting import plural
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import MISSING
 from dscheck.histories.formats.columns.mapping import assign_roles, parse_mapping
 from dscheck.histories.formats.columns.reading import read_table
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.formats.detection import CONSOLE_SPAN_FIELDS, score_spans
+from dscheck.histories.formats.detection import CONSOLE_SPAN_FIELDS
 from dscheck.histories.history import History
+from dscheck.histories.sources.column import MISSING
 from dscheck.histories.sources.json_objects import Object, read_objects
 
 NAME: Final = "otel"
 SUMMARY: Final = "OpenTelemetry spans in JSON (OTLP): an operation is a span with a key, a value or a result"
-recognises: Final = score_spans  # its name in earlier releases
 
 _SpanId = tuple[Any, Any]
 """(trace id, span id)."""
