@@ -104,6 +104,7 @@ def test_a_race_is_found():
     with pytest.raises(AssertionError, match="No serial order"):
         issue_twice()
 """
+EMPTY_TEST = "import pytest\n@pytest.mark.django_db\ndef test_it(): pass"
 HEADER = """
 import pytest
 from django.conf import settings
@@ -126,9 +127,10 @@ def write_fixture(*lines, name="django_db_setup", options='scope="session"', nee
     return f"@pytest.fixture({options})\ndef {name}(django_db_blocker, {needs}):\n{body}\n"
 
 
-OLD_RECIPE = write_fixture(UPDATE, MIGRATE)
-"""The manual of 0.8.0 had this."""
-VARIATIONS = {
+REFUSAL = "write django_db_setup = django_fixture("
+OWN_SET_UPS = {
+    "a changed entry": write_fixture(UPDATE, MIGRATE),
+    "no migration": write_fixture(UPDATE),
     "a new entry": write_fixture(
         'settings.DATABASES["default"] = {**settings.DATABASES["default"], **address()}', MIGRATE
     ),
@@ -155,15 +157,8 @@ VARIATIONS = {
         "    for alias in connections:",
         '        call_command("migrate", run_syncdb=True, verbosity=0, database=alias)',
     ),
-    "sets up another alias": write_fixture(
-        "from shop.models import Coupon",
-        "with django_db_blocker.unblock():",
-        '    name = connections["reports"].creation.create_test_db(verbosity=0)',
-        *(UPDATE, MIGRATE),
-        'with django_db_blocker.unblock():\n    Coupon.objects.using("reports").count()',
-        'assert connections["reports"].settings_dict["NAME"] == name',
-    ),
 }
+"""Fixtures that point Django at the database without `django_fixture`."""
 
 
 @pytest.fixture(scope="module")
@@ -262,56 +257,82 @@ def project(tmp_path, start_server):
     return Project(tmp_path, start_server)
 
 
-both_recipes = pytest.mark.parametrize("recipe", [FIXTURE, OLD_RECIPE], ids=["fixture", "old recipe"])
-
-
 @pytest.mark.slow
-@both_recipes
 @pytest.mark.parametrize("kind", KINDS)
-def test_open_connections_aliases_and_mirrors(project, kind, recipe):
+def test_open_connections_aliases_and_mirrors(project, kind):
     project.add_all_aliases(kind)
-    assert "5 passed" in project.run(kind, recipe)
+    assert "5 passed" in project.run(kind, FIXTURE)
 
 
 @pytest.mark.exhaustive
-@both_recipes
 @pytest.mark.parametrize("kind", KINDS[:2])
-def test_each_worker_of_xdist_has_its_own_databases(project, kind, recipe):
+def test_each_worker_of_xdist_has_its_own_databases(project, kind):
     project.add_all_aliases(kind)
-    assert "10 passed" in project.run(kind, recipe, "-n2", "--dist=each")
+    assert "10 passed" in project.run(kind, FIXTURE, "-n2", "--dist=each")
 
 
-@both_recipes
 @pytest.mark.parametrize("kind", [system_param("postgres")])
-def test_open_pools_and_an_address_in_the_options(project, kind, recipe):
+def test_open_pools_and_an_address_in_the_options(project, kind):
     project.add_database("default", kind)
     project.add_database("reports", kind, OPTIONS={"pool": {"min_size": 2, "max_size": 4}})
     default = project.databases["default"]
     default["OPTIONS"] = {"pool": {"min_size": 4}, "dbname": default["NAME"]}
-    assert "5 passed" in project.run(kind, recipe)
-
-
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("variation", VARIATIONS)
-def test_variations_of_the_old_recipe(project, variation):
-    project.add_database("default", "sqlite")
-    project.add_database("reports", "sqlite")
-    assert "5 passed" in project.run("sqlite", VARIATIONS[variation])
+    assert "5 passed" in project.run(kind, FIXTURE)
 
 
 @pytest.mark.slow
-def test_dscheck_is_first_imported_in_the_fixture(project):
+@pytest.mark.sampled(ci=5)
+@pytest.mark.parametrize("set_up", OWN_SET_UPS)
+def test_a_set_up_without_the_fixture_is_refused(project, set_up):
+    project.add_all_aliases("sqlite")
+    output = project.run("sqlite", OWN_SET_UPS[set_up])
+    assert REFUSAL in output
+    assert " passed" not in output
+
+
+@pytest.mark.slow
+def test_an_own_set_up_may_extend_the_fixture(project):
+    project.add_database("default", "sqlite")
+    (races := project.folder / "races").mkdir()
+    (races / "conftest.py").write_text("import pytest\n" + write_fixture("pass", needs="django_db_setup"))
+    (races / "test_races.py").write_text(EMPTY_TEST)
+    assert "1 passed" in project.run("sqlite", FIXTURE, "races")
+
+
+@pytest.mark.slow
+def test_an_own_set_up_may_have_a_database_that_django_does_not_use(project):
+    project.add_database("default", "sqlite")
+    assert "1 passed" in project.run("sqlite", write_fixture("assert db.url"), tests=EMPTY_TEST)
+
+
+@pytest.mark.slow
+def test_an_alias_without_a_test_database_is_refused(project):
+    project.add_database("default", "sqlite")
+    project.add_database("reports", "sqlite")
+    tests = """
+        from shop.models import Coupon
+
+        def test_it(django_db_setup, django_db_blocker):
+            with django_db_blocker.unblock():
+                Coupon.objects.using("reports").all().delete()
+    """
+    assert "the alias 'reports' has no test database" in project.run("sqlite", FIXTURE, tests=tests)
+
+
+@pytest.mark.slow
+def test_a_set_up_that_first_imports_dscheck_is_refused_too(project):
     project.add_database("default", "sqlite")
     header = HEADER.replace("from dscheck.testing import database", "").replace("db = database({url!r})", "")
     recipe = write_fixture(
         "global db", "from dscheck.testing import database", 'db = database("sqlite")', UPDATE, MIGRATE
     )
-    assert "4 passed" in project.run("sqlite", recipe, "-k", "not race", header=header)
+    output = project.run("sqlite", recipe, "-k", "not race", header=header)
+    assert REFUSAL in output
+    assert "4 errors" in output
 
 
 @pytest.mark.exhaustive
-@both_recipes
-def test_an_alias_that_no_test_uses_is_not_contacted(project, recipe):
+def test_an_alias_that_no_test_uses_is_not_contacted(project):
     project.add_database("default", "sqlite")
     socket_folder = str(project.folder / "no server")
     project.databases["unreachable"] = {
@@ -319,15 +340,7 @@ def test_an_alias_that_no_test_uses_is_not_contacted(project, recipe):
         "NAME": "shop",
         "HOST": socket_folder,
     }
-    assert "5 passed" in project.run("sqlite", recipe)
-
-
-@pytest.mark.exhaustive
-def test_the_old_recipe_keeps_a_database_that_is_named_as_the_test_database(project):
-    project.add_database("default", "sqlite")
-    project.add_database("reports", "sqlite")
-    project.databases["reports"]["TEST"] = {"NAME": project.databases["reports"]["NAME"]}
-    assert "5 passed" in project.run("sqlite", OLD_RECIPE)
+    assert "5 passed" in project.run("sqlite", FIXTURE)
 
 
 @pytest.mark.exhaustive
@@ -360,9 +373,9 @@ def test_the_fixture_gives_handlers_several_databases(project):
     [
         (FIXTURE, "has an ENGINE for sqlite"),
         (FIXTURE.replace("(db)", "(reprots=db)"), "names the alias 'reprots'"),
-        (VARIATIONS["a new entry"], "still uses the project's own SQLite database"),
+        (OWN_SET_UPS["a new entry"], REFUSAL),
     ],
-    ids=["engine", "alias", "engine in the old recipe"],
+    ids=["engine", "alias", "own set-up"],
 )
 def test_a_set_up_that_cannot_work_is_refused(project, kind, recipe, message):
     project.add_database("default", "sqlite")
@@ -395,10 +408,9 @@ def test_a_project_without_databases_of_dscheck_is_left_alone(project):
 @pytest.mark.slow
 def test_a_fixture_that_comes_after_the_usual_set_up_is_refused(project):
     project.add_database("default", "sqlite")
-    test = "import pytest\n@pytest.mark.django_db\ndef test_it(): pass"
     (races := project.folder / "z_races").mkdir()
     (races / "conftest.py").write_text(HEADER.format(url="sqlite") + FIXTURE)
-    (races / "test_races.py").write_text(test)
-    output = project.run("sqlite", "", "test_shop.py", "z_races", tests=test)
+    (races / "test_races.py").write_text(EMPTY_TEST)
+    output = project.run("sqlite", "", "test_shop.py", "z_races", tests=EMPTY_TEST)
     assert "1 passed" in output
     assert "move it to the conftest.py at the top" in output

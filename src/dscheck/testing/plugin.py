@@ -28,6 +28,8 @@ _COLLECTED = "dscheck_collected"
 _ORIGINAL_DATABASES = pytest.StashKey[dict[str, dict[str, Any]]]()
 """A copy of Django's `settings.DATABASES` from before the first `django_db_setup`."""
 _HAS_DJANGO_GUARD = pytest.StashKey[bool]()
+HAS_DJANGO_FIXTURE = pytest.StashKey[bool]()
+"""Present once the `django_db_setup` of `django_fixture` has begun."""
 HAS_STOCK_DATABASES = pytest.StashKey[bool]()
 """Present once pytest-django's own `django_db_setup` has begun, which happens once in a session."""
 
@@ -52,7 +54,7 @@ def _prepare_django_guard(request: pytest.FixtureRequest, *, is_stock: bool) -> 
     plugin = sys.modules.get("pytest_django.plugin")
     if not (plugin and config.pluginmanager.is_registered(plugin)):
         return
-    if (blocker := request.getfixturevalue("django_db_blocker")) is None:  # Django has no settings
+    if request.getfixturevalue("django_db_blocker") is None:  # Django has no settings
         return
     entries = sys.modules["django.conf"].settings.DATABASES
     copies = {alias: {**one, "OPTIONS": dict(one.get("OPTIONS") or {})} for alias, one in entries.items()}
@@ -65,7 +67,7 @@ def _prepare_django_guard(request: pytest.FixtureRequest, *, is_stock: bool) -> 
     def start_guard() -> None:
         from dscheck.testing.handlers.django.guard import guard_databases
 
-        cleanup.enter_context(guard_databases(originals, blocker.unblock))
+        cleanup.enter_context(guard_databases(originals, lambda: HAS_DJANGO_FIXTURE in config.stash))
 
     config.stash[_HAS_DJANGO_GUARD] = True
     cleanup = ExitStack()

@@ -5,7 +5,7 @@ may still lead to a database of the developer.
 
 * `addresses`: reads and changes where an entry of `settings.DATABASES` leads.
 * `fixture`: `django_fixture`, the public entry point.
-* `guard`: checks each connection before it is used, also if the project has a `django_db_setup` of its own.
+* `guard`: checks each connection before it is used, and refuses a set-up without `django_fixture`.
 
 Terms:
 

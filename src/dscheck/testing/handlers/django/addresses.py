@@ -63,11 +63,6 @@ def point_at(entry: Entry, database: Database) -> None:
     entry["OPTIONS"] = {key: options[key] for key in options if key not in _ADDRESS_OPTIONS + _LOGIN_OPTIONS}
 
 
-def copy_address(source: Mapping[str, Any], entry: Entry) -> None:
-    entry.update({key: source.get(key, "") for key in ("HOST", "PORT", "NAME", "USER", "PASSWORD")})
-    entry["OPTIONS"] = dict(source.get("OPTIONS") or {})
-
-
 def list_related(alias: str, entries: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return the aliases that share a test database with one: itself, its primary, any at its address."""
     related = [alias]

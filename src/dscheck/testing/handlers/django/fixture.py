@@ -10,7 +10,7 @@ import pytest
 from dscheck.common.errors import DscheckError
 from dscheck.testing.handlers.databases.base import Database
 from dscheck.testing.handlers.django.addresses import get_vendor, list_related, point_at
-from dscheck.testing.plugin import HAS_STOCK_DATABASES
+from dscheck.testing.plugin import HAS_DJANGO_FIXTURE, HAS_STOCK_DATABASES
 
 
 def django_fixture(default: Database | None = None, **aliases: Database) -> Any:
@@ -40,6 +40,7 @@ def django_fixture(default: Database | None = None, **aliases: Database) -> Any:
                 "an earlier test has set up Django's databases without this django_fixture(), and that "
                 "happens only once: move it to the conftest.py at the top of your tests"
             )
+        request.config.stash[HAS_DJANGO_FIXTURE] = True
         _redirect(databases)
         request.getfixturevalue("django_db_setup")  # that of pytest-django, which migrates
 
