@@ -193,7 +193,6 @@ nav:
           - reference/services.md
           - reference/model-limits.md
           - reference/itf.md
-          - reference/catalogue-revisions.md
       - Histories:
           - reference/history-format.md
           - reference/tables.md

@@ -7,7 +7,7 @@ other modules are internal, and CONTRIBUTING.md describes their layout.
 
 from typing import TYPE_CHECKING
 
-from dscheck._compat import moved as _moved
+from dscheck.common import package_finder as _package_finder
 from dscheck.common.exports import export_lazily
 
 if TYPE_CHECKING:
@@ -239,5 +239,4 @@ __getattr__, __dir__ = export_lazily(
     },
 )
 
-# Keep the module names of earlier releases importable.
-_moved.install()
+_package_finder.install()

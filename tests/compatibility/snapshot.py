@@ -4,8 +4,7 @@ With that release installed in a virtual environment, run in `tests/`:
 
     env -i PATH=/usr/bin:/bin /path/to/python -m compatibility.snapshot compatibility/releases/NAME
 
-The environment is cleared because the plan of a simulated run stores it. Then add the release to
-`LATEST_REVISION` in `test_catalogue_releases.py`.
+The environment is cleared because the plan of a simulated run stores it.
 """
 
 from __future__ import annotations
@@ -14,12 +13,7 @@ import json
 import sys
 from pathlib import Path
 
-from compatibility import (
-    catalogue_checkpoints,
-    catalogue_counterexamples,
-    catalogue_subclasses,
-    stored_files,
-)
+from compatibility import catalogue_checkpoints, catalogue_counterexamples, stored_files
 
 
 def main(release: Path) -> None:
@@ -28,7 +22,6 @@ def main(release: Path) -> None:
     stored_files.write(release / "files")
     catalogue_checkpoints.write(release)
     catalogue_counterexamples.write(release)
-    catalogue_subclasses.write(release)
     answers = stored_files.answers(release / "files")
     (release / "answers.json").write_text(json.dumps(answers, indent=1) + "\n", "utf-8")
 

@@ -18,6 +18,8 @@ ANSWERS = {
     for file in sorted(RELEASES.glob("*/answers.json"))
     for name, expected in json.loads(file.read_bytes()).items()
 }
+# This search of release 0.1.0 is of a subclass of Raft, which 0.2.0 corrected. It starts again.
+ANSWERS["998f328/files/checkpoint-variant"] = ANSWERS["f25ede26/files/checkpoint-variant"]
 
 
 @pytest.mark.slow
@@ -58,19 +60,19 @@ def test_a_stored_plan_replays_after_other_tests_have_loaded_many_files():
 
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(
-    ("old", "new", "exit_code"),
-    [("A small model for", "# Reworded.\n\nA lamp for", 0), ('"white", "yellow"', '"yellow"', 4)],
+    ("old", "new", "starts_again"),
+    [("A small model for", "# Reworded.\n\nA lamp for", False), ('"white", "yellow"', '"yellow"', True)],
     ids=["reworded", "changed"],
 )
-def test_an_old_checkpoint_is_refused_only_if_the_model_behaves_differently(
-    old, new, exit_code, tmp_path, monkeypatch
+def test_an_old_checkpoint_starts_again_only_if_the_model_behaves_differently(
+    old, new, starts_again, tmp_path, monkeypatch
 ):
-    files = RELEASES / "998f328" / "files"
+    files = RELEASES / "09ee6a74c" / "files"
     shutil.copytree(files / "checkpoint-own", tmp_path / "kept")
     (tmp_path / "lamp.py").write_text((files / "lamp.py").read_text("utf-8").replace(old, new), "utf-8")
     monkeypatch.chdir(tmp_path)
     done = dscheck("resume", "kept", "--states", 100)
-    assert (done.exit_code, "has changed since" in done.output) == (exit_code, exit_code == 4)
+    assert (done.exit_code, Path("kept", "restarted").exists()) == (0, starts_again)
 
 
 @pytest.mark.slow

@@ -39,7 +39,7 @@ from support.source_tree import (
 )
 
 LAYERS = [
-    ["dscheck._engine", "dscheck._compat", "dscheck.common"],
+    ["dscheck._engine", "dscheck.common"],
     ["dscheck.specifications"],
     ["dscheck.histories"],
     ["dscheck.harness"],
@@ -75,7 +75,6 @@ INDEPENDENT = {
 
 BYTECODE_READERS = {
     "dscheck.common.interpreter",
-    "dscheck._compat.bytecode",
     "dscheck.checker.notation.bytecode",
     "dscheck.trace_validation.semantics.bytecode",
     "dscheck.testing.concurrency.bytecode",

@@ -151,11 +151,10 @@ class Adapter:
         return self.allows_message(name, *args)
 
 
-def run(model_name: str, class_name: str, params: str, *former_names: str) -> tuple[int, str]:
+def run(model_name: str, class_name: str, params: str) -> tuple[int, str]:
     """Return an exit code as the command line would, and the output, whose last line is the CPU time."""
     base = model_class(model_name)
-    names = (class_name, *former_names)  # an older version knows a renamed mutant by a former name
-    implementation = next(cls for cls in (base, *base.mutants) if cls.__name__ in names)
+    implementation = next(cls for cls in (base, *base.mutants) if cls.__name__ == class_name)
     if implementation.network != base.network:
         implementation = type(class_name, (implementation,), {"network": base.network})
     model = Machine(base())

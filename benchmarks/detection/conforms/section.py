@@ -13,7 +13,6 @@ from typing import Final
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.conforms.changes import find_changing_params, is_compared_in_full
 from benchmarks.detection.outcomes import Outcome, Report, Request, Trial, find_regressions, format_table
-from dscheck._compat.translation import map_class_names
 from dscheck.checker import catalogue
 
 NAMES: Final = tuple(catalogue.names())
@@ -60,9 +59,7 @@ def run_cases(
     trials = []
     with dscheck.start_script(_CHILD, {"PYTHONHASHSEED": "0"}) as child:
         for case in cases:
-            renames = map_class_names(catalogue.model_class(case.model).mutants)
-            former_names = [former for former, current in renames.items() if current == case.implementation]
-            reply = child.run(case.model, case.implementation, case.params, *former_names)
+            reply = child.run(case.model, case.implementation, case.params)
             trials.append(ConformanceTrial(case.buggy, reply))
             on_trial(trials[-1])
     return trials

@@ -25,8 +25,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import Final
 
-from dscheck._compat.catalogue import list_class_names
-from dscheck._compat.translation import map_class_names
 from dscheck.checker.notation.messages import explain_decorator
 from dscheck.checker.notation.model import Model
 from dscheck.common.errors import DscheckError
@@ -87,19 +85,6 @@ def index_classes() -> dict[str, str]:
     return {name: model_name for model_name in names() for name in _find_models(module(model_name))}
 
 
-@cache
-def _index_released_classes() -> dict[str, str]:
-    """Like `index_classes`, but a renamed class is listed under its former name.
-
-    `find` looks here first, because a class's new name may be the former name of a class of another model.
-    """
-    return {
-        list_class_names(cls)[-1]: model_name  # the last name is the oldest
-        for model_name in names()
-        for cls in _find_models(module(model_name)).values()
-    }
-
-
 def find(text: str) -> tuple[str, str] | None:
     """Resolve a reference to a catalogue model name and a class name (empty if it names no class).
 
@@ -109,10 +94,10 @@ def find(text: str) -> tuple[str, str] | None:
     prefix, _, name = text.partition(":")
     if model_name := resolve_name(prefix, names()):
         return model_name, name
-    # What remains can only be a bare class name. Test its form first, because the indexes import all models.
+    # What remains can only be a bare class name. Test its form first, because the index imports all models.
     if name or not prefix[:1].isupper():
         return None
-    model_name = _index_released_classes().get(prefix) or index_classes().get(prefix)
+    model_name = index_classes().get(prefix)
     return (model_name, prefix) if model_name else None
 
 
@@ -196,7 +181,7 @@ def load_class(path: Path, name: str) -> type[Model]:
 def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
     models = _find_models(module)
     if name:
-        resolved = resolve_name(name, models, map_class_names(list(models.values())))
+        resolved = resolve_name(name, models)
         if resolved is None:
             raise DscheckError(f"{location} has no model {name}. {suggest(name, models)}")
         return models[resolved]

@@ -1,7 +1,6 @@
 """Resolving the model, mutant and properties that a command line names, and deciding which code to trust.
 
-Names of mutants and properties are matched regardless of case and separators. Those of the catalogue also
-match by the names that they had in earlier releases.
+Names of mutants and properties are matched regardless of case and separators.
 """
 
 from __future__ import annotations
@@ -16,8 +15,6 @@ from typing import Any
 
 import click
 
-from dscheck._compat.catalogue import list_class_names
-from dscheck._compat.translation import map_method_names
 from dscheck.checker.catalogue import UnknownModel, find, load_class, model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
@@ -87,18 +84,11 @@ def is_trusted(file: Path) -> bool:
 
 def mutant_of(model: type[Model], name: str) -> type[Model]:
     mutants = {mutant.__name__: mutant for mutant in model.mutants}
-    # The last of a class's names is its former one, if it was renamed.
-    by_former_name = {list_class_names(mutant)[-1]: mutant for mutant in model.mutants}
-    if name not in mutants and (former := resolve_name(name, by_former_name)):
-        return by_former_name[former]
     return mutants[_resolve(model, "mutant", name, mutants)]
 
 
 def resolve_properties(model: type[Model], names: Iterable[str]) -> tuple[str, ...] | None:
-    """Return the exact names of the requested properties, or None (meaning all) if none is requested.
-
-    A name from an earlier release is not translated, so that the result shows the name that the user typed.
-    """
+    """Return the exact names of the requested properties, or None (meaning all) if none is requested."""
     available = list_properties(model)
     resolved = (
         name if may_be_node_property(name) else _resolve(model, "property", name, available) for name in names
@@ -111,9 +101,7 @@ def list_properties(model: type[Model]) -> list[str]:
 
 
 def _resolve(model: type[Model], kind: str, typed: str, names: Collection[str]) -> str:
-    renamed = map_method_names(model) if kind == "property" else {}
-    former_names = [former for former, current in renamed.items() if current in names]
-    name = resolve_name(typed, names) or resolve_name(typed, former_names)
+    name = resolve_name(typed, names)
     if name is None:
         message = f"{model.__name__} has no {kind} {typed!r}. {suggest(typed, names)}"
         raise click.BadParameter(message, param_hint=f"--{kind}")

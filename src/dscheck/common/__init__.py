@@ -39,6 +39,7 @@
     cluster/             work on other machines
     minimization.py      minimises a failing set
     exports.py           lazy imports of public names
+    package_finder.py    keeps pytest from rewriting dscheck's modules
     lazy.py              lazy imports of modules, and of the entries of registries
     syntax.py            the source of running code
     assert_messages.py   recognises `assert a, b` with a second condition as its message
@@ -54,8 +55,6 @@ Terms:
                    verdict "holds"
     doubt          an entry of the account because of which finding no violation proves nothing
     notice         a doubt or an undecided part of a result
-    advisory       of a property: added to a catalogue model by a later release, and not required of a user's
-                   subclass. If the subclass violates it, the verdict is given "apart from" that property.
     report tree    the content of a report, independent of its output format
     request        the dataclass that holds the options of one command
 """

@@ -7,8 +7,8 @@ notices, its truth value, its text, its exit code and its display in a notebook 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Self
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Self
 
 from dscheck.common.account import Account
 from dscheck.common.notices import Notice, describe_notices
@@ -102,6 +102,17 @@ class Outcome(ABC):
 
     def _repr_html_(self) -> str:
         return render_frame(self.to_html(), f"{min(900, self._height())}px")
+
+
+def to_plain_json(data: Mapping[str, Any]) -> dict[str, Any]:
+    """Return JSON data as it would be read from a file, with a list for each tuple."""
+
+    def convert(value: Any) -> Any:
+        if isinstance(value, tuple | list):
+            return list(map(convert, value))
+        return to_plain_json(value) if isinstance(value, dict) else value
+
+    return {field: convert(value) for field, value in data.items()}
 
 
 def render_frame(page: str, height: str) -> str:

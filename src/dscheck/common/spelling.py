@@ -9,25 +9,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Final
 
 _MAX_SUGGESTIONS: Final = 3
 _MIN_SUBSTRING: Final = 3
 
 
-def resolve_name(typed: str, names: Iterable[str], aliases: Mapping[str, str] | None = None) -> str | None:
-    """Return the name that equals `typed`, or the only one that does ignoring case and separators.
-
-    If none does, the keys of `aliases` are tried, each of which stands for a name.
-    """
+def resolve_name(typed: str, names: Iterable[str]) -> str | None:
+    """Return the name that equals `typed`, or the only one that does ignoring case and separators."""
     known = list(names)
     if typed in known:
         return typed
     wanted = _normalize(typed)
     same = [name for name in known if _normalize(name) == wanted]
-    if not same and aliases and (alias := resolve_name(typed, aliases)):
-        return aliases[alias] if aliases[alias] in known else None
     return same[0] if len(same) == 1 else None
 
 

@@ -1,8 +1,8 @@
 """The cache of results in a sweep folder (`sweep --into`).
 
-Each search has one file in the folder, the JSON of `dscheck explore`, whose name has a hash of its arguments
-and of the model's source. A stored result is reused if it is decided, if this version of dscheck has stored
-it, and if all files and variables that its search read, its `inputs`, are unchanged.
+Each search has one file in the folder, the JSON of `dscheck explore`, whose name has a hash of its arguments,
+the model's source and the version of dscheck. A stored result is reused if it is decided, and if all files
+and variables that its search read, its `inputs`, are unchanged. The results of other versions are kept.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ from dscheck.common.files import atomic_write
 from dscheck.common.notices import NOTICE_SHAPE
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
-from dscheck.common.version import version
 from dscheck.sweep import dependencies
 from dscheck.sweep.runner import ClusterRunner, Job, KilledError, LocalRunner, NoResultError
 
@@ -51,9 +50,8 @@ def load_or_run(
 
 
 def _is_current(stored: dict[str, Any], job: Job) -> bool:
-    """Another version may have given its verdict by other rules."""
     if Verdict(stored["verdict"]) in (Verdict.UNDECIDED, Verdict.INVALID):
         return False
-    if stored.get("dscheck") != version() or "inputs" not in stored:
+    if "inputs" not in stored:
         return False
     return dependencies.are_unchanged(stored["inputs"], job.sources.file.parent)

@@ -22,6 +22,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.jobs import Sources
 from dscheck.common.parent import exit_with_parent
 from dscheck.common.resources import default_memory, default_workers
+from dscheck.common.version import version
 from dscheck.sweep import dependencies
 
 _CHILD_SCRIPT: Final = f"""
@@ -38,8 +39,6 @@ with dependencies.{dependencies.record_inputs.__name__}(sys.argv.pop(1)):
 It exits when standard input closes, so that it never outlives even a killed parent.
 """
 _COMMAND: Final = (sys.executable, "-P", "-c", _CHILD_SCRIPT)
-_FOLDER_VERSION: Final = "0.1.0"
-"""Part of the file names in a sweep folder. It stays, so that a new result replaces an outdated one."""
 
 
 class NoResultError(DscheckError):
@@ -67,7 +66,8 @@ class Job:
 
     @property
     def digest(self) -> str:
-        text = repr((_FOLDER_VERSION, self.arguments, self.sources.contents))
+        """Part of the name of the result's file. Another version may decide by other rules, so it differs."""
+        text = repr((version(), self.arguments, self.sources.contents))
         return sha256(text.encode()).hexdigest()[:12]
 
 

@@ -14,15 +14,11 @@ import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from dscheck._compat.reported_names import report_as_selected
-from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness, parse_accepted
 from dscheck.common.annotations import read_signature
@@ -133,15 +129,13 @@ def follow(
             model raised an exception. The message has the place.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
-    reference = model if isinstance(model, str) else ""  # the name that the user gave, for the report
     model = resolve_model(model, {}, follow)
     if bool(logs) == (story is not None):
         raise DscheckError("follow needs either a log or a story")
     if story is not None:
         from dscheck.trace_validation.story import find_story
 
-        result = find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
-        return _add_former_names(result, type(model), reference, None)
+        return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
     options = from_arguments(FollowOptions, locals(), accept=parse_accepted(accept))
     _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
@@ -175,19 +169,8 @@ def follow(
         )
         groups = _group_logs(logs, sources) if separate else None
         if groups or each:
-            result = follow_runs(model, request, budget, groups)
-        else:
-            result = follow_logs(model, request, budget)
-    selected = [properties] if isinstance(properties, str) else properties
-    return _add_former_names(result, type(model), reference, selected)
-
-
-def _add_former_names(
-    result: Validation, model: type[Model], reference: str, properties: Collection[str] | None
-) -> Validation:
-    """If the user selected a catalogue model or its properties by former names, the result shows those."""
-    result = replace(result, former_names=find_former_names(model))
-    return report_as_selected(result, model, reference, properties)
+            return follow_runs(model, request, budget, groups)
+        return follow_logs(model, request, budget)
 
 
 def _select_mapping(
@@ -298,7 +281,7 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
     if names is None:
         return [name for name, kind in kinds.items() if kind in CHECKED_KINDS]
     available = [name for name, kind in kinds.items() if kind in SELECTABLE_KINDS]
-    names = _translate(model, names)
+    names = [names] if isinstance(names, str) else names
     for name in names:
         if name not in available:
             raise DscheckError(
@@ -307,16 +290,11 @@ def _select_properties(model: Model, names: Collection[str] | None) -> list[str]
     return list(dict.fromkeys(names))
 
 
-def _translate(model: Model, names: Collection[str]) -> list[str]:
-    listed = [names] if isinstance(names, str) else names
-    return [translate_name(type(model), name) for name in listed]
-
-
 def _expand_hidden(model: Model, names: Collection[str] | None) -> list[str] | None:
     if names is None:
         return None
     available, expanded = list_step_names(model), []
-    for name in _translate(model, names):
+    for name in [names] if isinstance(names, str) else names:
         if name in available:
             expanded.append(name)
         elif name == "receive":

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.itf import render_itf
 from dscheck.checker.traces.pictures.lanes import MODEL_LANE
@@ -17,7 +16,7 @@ from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.account import Account
 from dscheck.common.formatting import plural, shorten
 from dscheck.common.notices import Notice
-from dscheck.common.outcome import Outcome
+from dscheck.common.outcome import Outcome, to_plain_json
 from dscheck.common.report.junit import list_case_facts, render_suite
 from dscheck.common.report.text import VERDICT_ROLES
 from dscheck.common.report.tree import (
@@ -55,8 +54,6 @@ class Validation(Outcome):
     model: str
     """The name of the model. `params` has the values of its parameters."""
     params: Mapping[str, Any]
-    former_names: dict[str, str] = field(default_factory=dict)
-    """The names that the model and its members had in release 0.2.0, by their current names."""
     logs: tuple[str, ...] = ()
     """The names of the logs; empty for a story."""
     file: str | None = None
@@ -130,7 +127,7 @@ class Validation(Outcome):
         data = {
             **VALIDATION.header(self.verdict, self.list_notices()),
             "sentence": self.headline,
-            "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
+            "model": {"name": self.model, "params": dict(self.params)},
             "logs": list(self.logs),
             "file": self.file,
             "line": self.line,
@@ -148,8 +145,7 @@ class Validation(Outcome):
             "run": self.run,
             "runs": [run.to_json() for run in self.runs],
         }
-        # Each renamed member gets its former name beside the current one.
-        return to_plain_json(data, self.former_names)
+        return to_plain_json(data)
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""

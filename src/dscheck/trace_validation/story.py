@@ -191,9 +191,7 @@ def find_story(
     memory: int | None,
     progress: Progress | None,
 ) -> Validation:
-    # A story may use the names that a catalogue model's steps had in an earlier release.
-    translate = model._behaviour.make_translator().translate_label
-    story = [step._replace(label=translate(step.label)) for step in parse_story(text)]
+    story = list(parse_story(text))
     for number, step in enumerate(story, 1):
         if problem := _find_mistake(model, step.label, step.chosen):
             raise DscheckError(f"step {number} of the story: {problem}")

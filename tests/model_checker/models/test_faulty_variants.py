@@ -82,5 +82,5 @@ def test_bug_is_detected(model: Model, violated: str) -> None:
 @pytest.mark.parametrize(
     ("model", "name"), [(NeverLoads, "loads_after_a_miss"), (DeliversOldRowsAgain, "in_order")]
 )
-def test_a_later_revisions_property_detects_the_change(model: type[Model], name: str) -> None:
+def test_an_added_property_detects_the_change(model: type[Model], name: str) -> None:
     assert explore(model).finding.name == name

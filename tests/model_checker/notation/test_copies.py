@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from copy import copy, deepcopy
 from dataclasses import asdict, dataclass
@@ -27,6 +26,7 @@ from dscheck import (
     require,
     var,
 )
+from model_checker.search.test_checkpoint import mark_as_earlier_release
 from support.doubts import decide_without_coverage, list_doubts
 
 
@@ -257,33 +257,25 @@ def a_variable_of_a_copy_is_assigned(_: Cluster, s: Server) -> bool:
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize(
-    ("check", "was_wrong"),
+    "check",
     [
-        (a_copy_is_only_a_name, False),
-        (a_copy_is_read_before_its_node_changes, False),
-        (deep_copy_keeps_everything, True),
-        (a_container_of_a_copy_is_read_after_a_change, True),
-        (a_variable_of_a_copy_is_assigned, True),
+        a_copy_is_only_a_name,
+        a_copy_is_read_before_its_node_changes,
+        deep_copy_keeps_everything,
+        a_container_of_a_copy_is_read_after_a_change,
+        a_variable_of_a_copy_is_assigned,
     ],
 )
-def test_a_checkpoint_from_before_nodes_were_copied_resumes_or_starts_again(
-    check: Any, was_wrong: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: Any
+def test_a_checkpoint_from_before_nodes_were_copied_gives_the_states_of_a_new_search(
+    check: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    model = type("Checked", (Cluster,), {"check": check})
+    model, options = type("Checked", (Cluster,), {"check": check}), {"properties": (), "coverage": True}
     with monkeypatch.context() as patch:
         patch.setattr("dscheck.checker.notation.nodes.copy_node", lambda node, *_, **__: node)
-        explore(model(), checkpoint=tmp_path, properties=())
-    manifest = json.loads((tmp_path / "search.json").read_text())
-    del manifest["revision"]
-    (tmp_path / "search.json").write_text(json.dumps(manifest))
-    files = {file: file.read_bytes() for file in tmp_path.iterdir()}
-    expected = explore(model(), properties=(), coverage=True).coverage.values
-    for _ in range(2):
-        assert explore(model(), checkpoint=tmp_path, properties=(), coverage=True).coverage.values == expected
-    assert (tmp_path / "restarted").exists() is was_wrong
-    assert caplog.text.count("may be wrong: Checked uses copies of nodes") == was_wrong
-    if was_wrong:
-        assert {file: file.read_bytes() for file in files} == files
+        explore(model(), checkpoint=tmp_path, **options)
+    mark_as_earlier_release(tmp_path)
+    expected = explore(model(), **options).coverage.values
+    assert explore(model(), checkpoint=tmp_path, **options).coverage.values == expected
 
 
 @pytest.mark.sampled(6)

@@ -1,7 +1,6 @@
 """The request of a cancelled call is lost, has run, or runs at any later time."""
 
 import asyncio
-import json
 from contextlib import aclosing, suppress
 
 import pytest
@@ -32,6 +31,7 @@ from dscheck.checker.notation.processes import instances
 from model_checker.differential.agreement import compare
 from model_checker.processes.event_loop_oracle import ABANDONING, REMOTE, list_outcomes, write_coroutines
 from model_checker.processes.test_calls import Client, Store, list_states
+from model_checker.search.test_checkpoint import mark_as_earlier_release
 
 pytestmark = pytest.mark.slow
 
@@ -350,9 +350,7 @@ def test_a_checkpoint_without_late_requests_starts_again(tmp_path, monkeypatch, 
     with monkeypatch.context() as patch:  # as in release 0.8.0
         patch.setattr(instances, "abandon_cancelled", lambda *_: None)
         assert explore(CheckThenAdd(), checkpoint=tmp_path).verdict is Verdict.HOLDS
-    manifest = json.loads((tmp_path / "search.json").read_text())
-    del manifest["separates_late_requests"]
-    (tmp_path / "search.json").write_text(json.dumps(manifest))
+    mark_as_earlier_release(tmp_path)
     for _ in range(2):
         assert explore(CheckThenAdd(), checkpoint=tmp_path).verdict is Verdict.VIOLATED
     assert caplog.text.count("starts again") == 1

@@ -1,7 +1,6 @@
 """A process that waits forever is reported, and one that waits for its next request is not."""
 
 import asyncio
-import json
 import sys
 import weakref
 from collections import deque
@@ -373,18 +372,6 @@ def test_a_stuck_state_does_not_end_the_search_for_a_goal(monkeypatch):
 
     monkeypatch.setattr("dscheck.checker.stepping.lookahead._FIRST_GOAL_CHECK", 2)
     assert Stepper(Long()).find_goal("is_eight")
-
-
-@pytest.mark.slow
-def test_a_checkpoint_from_before_idle_servers_starts_again(tmp_path, monkeypatch):
-    with monkeypatch.context() as former:
-        former.setattr("dscheck.checker.notation.processes.steps.list_servers", lambda _: [])
-        states = explore(Echo(), checkpoint=tmp_path).states
-    manifest = json.loads((tmp_path / "search.json").read_text())
-    del manifest["finds_stuck"]
-    (tmp_path / "search.json").write_text(json.dumps(manifest))
-    result = explore(Echo(), checkpoint=tmp_path)
-    assert (result.verdict, result.states, list_doubts(result)) == (Verdict.HOLDS, states, ())
 
 
 @pytest.mark.slow

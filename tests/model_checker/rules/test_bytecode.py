@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 
 from dscheck import DscheckError, HiddenState, ModelError, Verdict, explore, follow, mutate
-from dscheck._compat.bytecode import Access, list_accesses
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.bytecode import is_result_iterated, outline_code
 from dscheck.checker.rules.audits.reachable import Reachable
@@ -22,7 +21,7 @@ from dscheck.common.jobs import temporary_imports
 from model_checker.plain_python.comparison import Comparison, load_model
 from support.doubts import decide_without_coverage
 
-READERS = ("checker.notation", "_compat", "trace_validation.semantics")
+READERS = ("checker.notation", "trace_validation.semantics")
 RECOGNISED = sorted(
     {
         name
@@ -308,37 +307,6 @@ def test_a_log_names_choices(choices, verdict, either_bytecode):
 def test_a_named_choice_without_source_is_refused():
     with withholding(), pytest.raises(DscheckError, match="as a list"):
         follow(define_without_source(CHOOSER)["Dice"](), [{"action": "roll", "choices": {"n": 1}}])
-
-
-def use_attributes(self, other):
-    self.assigned = other.foreign = self.read
-    self.updated += 1
-    assert other
-    return lambda: self.inner()
-
-
-@pytest.mark.sampled(3)
-@pytest.mark.parametrize(
-    ("name", "accesses"),
-    [
-        ("assigned", {Access(is_store=True, is_on_self=True)}),
-        ("foreign", {Access(is_store=True, is_on_self=False)}),
-        ("read", {Access(is_store=False, is_on_self=True)}),
-        ("updated", {Access(is_store=False, is_on_self=False), Access(is_store=True, is_on_self=False)}),
-        ("inner", {Access(is_store=False, is_on_self=False)}),
-        ("absent", set()),
-    ],
-)
-def test_a_subclass_has_the_same_accesses(name, accesses, either_bytecode):
-    assert set(list_accesses(use_attributes.__code__, {name})) == accesses
-
-
-def test_a_subclass_without_source_is_refused_only_if_it_names_the_attribute():
-    code = define_without_source("def f(self): self.x = 1")["f"].__code__
-    with withholding():
-        assert list_accesses(code, {"y"}) == []
-        with pytest.raises(DscheckError, match="uses `x`"):
-            list_accesses(code, {"x"})
 
 
 MUTATED = """

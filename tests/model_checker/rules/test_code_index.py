@@ -1,6 +1,5 @@
 """A model gets the same verdict by whatever route it reaches a function."""
 
-import json
 import sys
 from typing import NamedTuple
 
@@ -17,6 +16,7 @@ from dscheck.common.errors import HiddenState
 from dscheck.common.profile_hooks import observe_calls
 from dscheck.common.user_frames import is_user_code, nested_codes
 from model_checker.rules.routes import ROUTES, Route, write_project
+from model_checker.search.test_checkpoint import mark_as_earlier_release
 from support.command import dscheck
 
 RARELY = """\
@@ -211,8 +211,6 @@ def test_a_checkpoint_with_a_wrong_result_of_an_earlier_release_starts_again(tmp
     with monkeypatch.context() as patch:
         patch.setattr(ProxyUses, "find_type_substitutes", lambda _: TypeSubstitutes())
         assert explore(cls(), checkpoint=folder, audit="none").verdict is Verdict.HOLDS
-    manifest = json.loads((folder / "search.json").read_text())
-    del manifest["indexes_code"]
-    (folder / "search.json").write_text(json.dumps(manifest))
+    mark_as_earlier_release(folder)
     assert explore(cls(), checkpoint=folder).verdict is Verdict.VIOLATED
     assert "starts again" in caplog.text

@@ -1,16 +1,13 @@
 """An action that chooses from a collection, or an invariant over one, runs once for each member."""
 
 import itertools
-import json
 from contextlib import suppress
 from functools import partial
 
 import pytest
 
 from dscheck import Model, Node, Verdict, action, always, choose, explore, param, replay, require, var
-from dscheck.checker.notation.precision import MEMBERS
 from dscheck.checker.rules import system
-from dscheck.checker.search import checkpoint
 
 TRACKED = {"direct": "off", "audit": "none", "workers": 1, "auto_walks": False}
 
@@ -341,19 +338,11 @@ def test_a_dict_that_grows_in_a_filtered_loop_raises():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("chose_members", [False, True])
-def test_a_checkpoint_resumes_as_it_began(chose_members, tmp_path, monkeypatch):
-    with monkeypatch.context() as patch:
-        if not chose_members:  # as in release 0.7.0
-            patch.setattr(checkpoint.Checkpoint, "unsplit", frozenset([MEMBERS]))
-        assert explore(Draining(size=6), checkpoint=tmp_path, states=20, **TRACKED).stop == "states"
-    if not chose_members:
-        manifest = json.loads((tmp_path / "search.json").read_text())
-        del manifest["chooses_members"]
-        (tmp_path / "search.json").write_text(json.dumps(manifest))
+def test_a_checkpoint_resumes_with_member_choices(tmp_path):
+    assert explore(Draining(size=6), checkpoint=tmp_path, states=20, **TRACKED).stop == "states"
     result = explore(Draining(size=6), checkpoint=tmp_path, **TRACKED)
     assert (result.states, result.transitions) == (64, 192)
-    assert list_member_methods(result) == ({"finish", "are_known"} if chose_members else set())
+    assert list_member_methods(result) == {"finish", "are_known"}
 
 
 # -- compiled comprehensions, which skip the members that are known not to matter

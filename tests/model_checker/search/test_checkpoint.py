@@ -6,7 +6,6 @@ import json
 import resource
 import signal
 import sys
-from copy import copy
 from functools import cache
 from pathlib import Path
 from random import Random
@@ -411,9 +410,11 @@ def create_grid(*, is_reordered: bool = False, width: int = 9, limit: int = 100)
 
 
 def mark_as_earlier_release(folder: Path) -> dict[Path, bytes]:
-    """Give the checkpoint an earlier encoding, and return the contents of its files."""
-    manifest = folder / "search.json"
-    manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"encoding": 2}))
+    """Let the checkpoint name an earlier release, and return the contents of its files."""
+    file = folder / "search.json"
+    manifest = json.loads(file.read_text())
+    manifest["search"]["dscheck"] = "0.9.0"
+    file.write_text(json.dumps(manifest))
     return read_files(folder)
 
 
@@ -438,13 +439,13 @@ def test_another_numbering_is_refused_within_a_release(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
-def test_an_old_checkpoint_that_replays_is_not_repeated(tmp_path: Path) -> None:
+def test_an_old_checkpoint_that_replays_does_not_start_again(tmp_path: Path) -> None:
     assert explore(create_grid(), checkpoint=tmp_path).states == 100
     assert not (tmp_path / "restarted").exists()
 
 
 @pytest.mark.slow
-def test_an_interrupted_repeat_resumes(
+def test_a_search_that_started_again_resumes(
     old_files: dict[Path, bytes], tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     for states in (10, 30, 80):
@@ -455,42 +456,13 @@ def test_an_interrupted_repeat_resumes(
     truncate_journal(tmp_path / "restarted", 0.3)
     expected = without_measurements(explore(create_grid(is_reordered=True)))
     assert search_with_checkpoint(tmp_path, create_grid(is_reordered=True)) == expected
-    assert caplog.text.count("is repeated from the start") == 1
+    assert caplog.text.count("starts again") == 1
     assert read_files(tmp_path).items() > old_files.items()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("states_before", [None, 5])
-def test_a_repeat_with_other_counts_is_refused(
-    states_before: int | None, old_files: dict[Path, bytes], tmp_path: Path
-) -> None:
-    if states_before:
-        search_with_checkpoint(tmp_path, create_grid(is_reordered=True, width=4), states=states_before)
-    with pytest.raises(OutdatedCheckpointError, match="has 6 states at depth 5, but a new search has 5"):
-        explore(create_grid(is_reordered=True, width=4), checkpoint=tmp_path)
-    assert read_files(tmp_path) == old_files
-    assert not (tmp_path / "restarted").exists()
-
-
-def test_a_repeat_that_ends_early_is_refused(tmp_path: Path) -> None:
-    search_with_checkpoint(tmp_path, create_counter(), states=20)
-    mark_as_earlier_release(tmp_path)
-    with pytest.raises(OutdatedCheckpointError, match="has 1 state at depth 11, but a new search has 0"):
-        explore(create_counter(last=10), checkpoint=tmp_path)
-
-
-@pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
-def test_an_edit_during_a_repeat_can_be_undone(tmp_path: Path) -> None:
-    edited = create_grid(is_reordered=True, limit=3)
-    assert explore(edited, checkpoint=tmp_path, checkpoint_interval=0).verdict is Verdict.VIOLATED
-    assert explore(create_grid(), checkpoint=tmp_path).states == 100
-    assert not (tmp_path / "restarted").exists()
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("old_files")
-def test_an_edit_after_the_counts_are_confirmed_is_refused(tmp_path: Path) -> None:
+def test_an_edit_after_the_new_start_is_refused(tmp_path: Path) -> None:
     search_with_checkpoint(tmp_path, create_grid(is_reordered=True), states=80)
     files = read_files(tmp_path)
     with pytest.raises(OutdatedCheckpointError, match=r"right\(\) behaves differently"):
@@ -500,7 +472,7 @@ def test_an_edit_after_the_counts_are_confirmed_is_refused(tmp_path: Path) -> No
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
-def test_a_repeat_is_repeated_by_a_later_release(tmp_path: Path) -> None:
+def test_a_later_release_starts_again_once_more(tmp_path: Path) -> None:
     search_with_checkpoint(tmp_path, create_grid(is_reordered=True), states=80)
     files = mark_as_earlier_release(tmp_path / "restarted")
     assert explore(create_grid(), checkpoint=tmp_path).states == 100
@@ -508,47 +480,16 @@ def test_a_repeat_is_repeated_by_a_later_release(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_repeat_keeps_the_symmetry_classes(tmp_path: Path) -> None:
+def test_an_old_checkpoint_keeps_its_files_when_symmetry_reduction_begins(tmp_path: Path) -> None:
+    search_with_checkpoint(tmp_path, create_refining_model(), states=50)
+    files = mark_as_earlier_release(tmp_path)
+    assert "exchanges" not in json.loads(files[tmp_path / "search.json"])
+    del files[tmp_path / "journal"]  # the resumed search adds to it
     with patch("dscheck.checker.search.reduction.symmetry.AUTO_THRESHOLD_STATES", 100):
-        before = explore(create_refining_model(), checkpoint=tmp_path)
-    mark_as_earlier_release(tmp_path)
-
-    class Counters(type(create_refining_model())):
-        unused: int = var(0)
-
-    after = explore(Counters(), checkpoint=tmp_path)
-    assert (tmp_path / "restarted").exists()
-    assert before.symmetry is not None
-    assert (after.symmetry, after.levels) == (before.symmetry, before.levels)
-
-
-def test_other_counts_are_accepted_if_copies_of_nodes_may_explain_them(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
-    def create_model(*, has_snapshots: bool) -> Model:
-        class Copying(Model):
-            # Another initial state makes the replay fail before any node is copied.
-            if has_snapshots:
-                unused: int = var(0)
-
-            def setup(self) -> None:
-                self.make(Counter, 1, "c")
-
-            @action
-            def count(self, c: Counter) -> None:
-                old = copy(c) if has_snapshots else c
-                c.total += 1
-                require(old.total < 5)
-
-            @action
-            def jump(self, c: Counter) -> None:
-                c.total = 4
-
-        return Copying()
-
-    explore(create_model(has_snapshots=False), checkpoint=tmp_path)
-    manifest = json.loads((tmp_path / "search.json").read_text()) | {"encoding": 2}
-    del manifest["revision"]
-    (tmp_path / "search.json").write_text(json.dumps(manifest))
-    assert explore(create_model(has_snapshots=True), checkpoint=tmp_path).states == 6
-    assert "may be wrong: Copying uses copies of nodes" in caplog.text
+        expected = explore(create_refining_model(), checkpoint=tmp_path / "new")
+        for _ in range(2):
+            resumed = explore(create_refining_model(), checkpoint=tmp_path)
+            assert (resumed.symmetry, resumed.levels) == (expected.symmetry, expected.levels)
+    assert expected.symmetry is not None
+    assert (tmp_path / "journal").exists()
+    assert read_files(tmp_path).items() > files.items()

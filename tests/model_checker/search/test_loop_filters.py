@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, NewType
@@ -11,7 +10,6 @@ import pytest
 
 from dscheck import Model, Node, Verdict, action, always, counted, explore, lemma, prove, require, var
 from dscheck.checker.rules.filters import loops
-from dscheck.checker.search.checkpoint import Checkpoint
 
 TEMPLATE = """
 from dataclasses import dataclass
@@ -146,21 +144,12 @@ def test_source_that_changed_after_loading_is_not_trusted(old: str, new: str, tm
 
 
 @pytest.mark.slow
-def test_checkpoint_from_before_filters_resumes_without_them(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_checkpoint_resumes_with_filters(tmp_path: Path) -> None:
     file, folder = tmp_path / "six.py", tmp_path / "saved"
     file.write_text(TEMPLATE.format(body="return any(m.n == 0 for m in self.pairs_)"))
     model = load(file)
-    with monkeypatch.context() as patched:
-        patched.setattr(Checkpoint, "has_legacy_encoding", True)
-        assert explore(model(), checkpoint=folder, states=30).stop == "states"
-    manifest = json.loads((folder / "search.json").read_text())
-    del manifest["encoding"]
-    (folder / "search.json").write_text(json.dumps(manifest))
-    assert explore(model(), checkpoint=folder).counts == {"probe": 32}
-    explore(model(), checkpoint=tmp_path / "new", states=30)
-    resumed = explore(model(), checkpoint=tmp_path / "new")
+    explore(model(), checkpoint=folder, states=30)
+    resumed = explore(model(), checkpoint=folder)
     assert resumed.counts == {"probe": 32}
     assert resumed.python_calls <= 20
 

@@ -12,12 +12,11 @@ from typing import Any
 import pytest
 
 from dscheck import explore
-from dscheck.checker.catalogue import load_class, model_class
+from dscheck.checker.catalogue import load_class
 from dscheck.checker.search.reports.junit import render_junit
 from dscheck.checker.search.reports.sarif import render_sarif
 from dscheck.common.text import Line
 from dscheck.common.version import version
-from dscheck.models import at_revision
 from model_checker.ladder_models import Greets
 from support.command import dscheck
 
@@ -185,18 +184,10 @@ def test_a_model_that_the_command_cannot_load_gets_a_python_call(folder: Path) -
 
     (folder / "clash.py").write_text(SOURCE.replace("word", "seed"), "utf-8")
     clash = load_class(Path("clash.py"), "Strict")
-    former = model_class("ClaimsMutualExclusion")
-    scope = {
-        "explore": explore,
-        "at_revision": at_revision,
-        "Local": Local,
-        "Strict": clash,
-        former.__name__: former,
-    }
+    scope = {"explore": explore, "Local": Local, "Strict": clash}
     for call in (
         "explore(Local(climbers=2), walks=30, seed=4)",
         "explore(Strict(top=5, seed='a'), properties=('is_natural',))",
-        "explore(at_revision(ClaimsMutualExclusion, 1)())",
     ):
         assert eval(call, scope).to_json()["repeat"] == call
 

@@ -9,7 +9,6 @@ from os import PathLike
 from time import monotonic
 from typing import Annotated, Any
 
-from dscheck._compat.translation import translate_names
 from dscheck.checker.mutation.outcome import Mutant, Mutation
 from dscheck.checker.mutation.parallel import Results, check_locally, check_on_cluster
 from dscheck.checker.mutation.report import MutationReport
@@ -20,6 +19,7 @@ from dscheck.checker.search.request import (
     Engine,
     Symmetry,
     build_request,
+    collect_names,
     model_parameters_first,
     resolve_model,
 )
@@ -148,8 +148,7 @@ def mutate(
     request = from_arguments(MutationRequest, locals(), accept=parse_accepted(accept))
     start = monotonic()
     instance = resolve_model(model, params, mutate)
-    # The caller may use the names that the properties had in an earlier release.
-    options = request.search_options | {"properties": translate_names(type(instance), properties)}
+    options = request.search_options | {"properties": collect_names(properties)}
     build_request(type(instance), options)  # refuses conflicting options before a cluster starts
     if cluster is not None:
         require_importable(type(instance))

@@ -8,7 +8,6 @@ from math import inf
 from pathlib import Path
 from typing import Any, Final, get_args
 
-from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.mutation import page
 from dscheck.checker.mutation.outcome import PROGRESS, Mutant, Status
 from dscheck.checker.mutation.source import MARKER
@@ -17,7 +16,7 @@ from dscheck.checker.search.result import Result
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.notices import Notice
-from dscheck.common.outcome import Outcome
+from dscheck.common.outcome import Outcome, to_plain_json
 from dscheck.common.report.html import render_page
 from dscheck.common.report.text import render_lines
 from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
@@ -236,5 +235,4 @@ class MutationReport(Outcome):
             "ranking": [self.mutants.index(mutant) for mutant in self.ranking],
             "seconds": round(self.seconds, 3),
         }
-        # If the model uses former names of the catalogue's methods, the data shows those.
-        return to_plain_json(data, self.original.origin.former_names)
+        return to_plain_json(data)

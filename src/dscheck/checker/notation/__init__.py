@@ -26,9 +26,6 @@ When it is instantiated:
     constants.py                       makes ordinary attributes read-only
     usage.py                           finds the simplifications of its nodes that matter to it
     lost_marks.py                      finds marked functions that the model lacks
-    revisions.py                       builds a former revision of a catalogue model
-    revision_conflicts.py, inheritance.py, namesakes.py
-                                       keep users' subclasses of such a model working
 
 When a method runs:
 
@@ -79,7 +76,6 @@ members.py, member_code.py, code_names.py, source.py and bytecode.py examine cla
     entry              of a dict variable: what the state stores for one key (entries.py)
     site               a position in the variables, such as `queue[*]`. By sites, the engine's `Sharing`
                        records which containers may be shared, and which are changed.
-    model revision     a numbered version of a catalogue model
 """
 
 from dscheck.checker.notation.actions import action, choose, receive, require

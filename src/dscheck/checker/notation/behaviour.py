@@ -27,7 +27,6 @@ from inspect import unwrap as unwrap_function
 from itertools import product
 from typing import TYPE_CHECKING, Any, get_args, get_origin
 
-from dscheck._compat.translation import Translator
 from dscheck.checker.notation.annotations import require_known
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.members import with_subclasses
@@ -129,9 +128,6 @@ class Behaviour:
         """Return the message classes, with their subclasses, that one handler or any handler receives."""
         named = (message for (message, _), handler in self._handlers.items() if name in (None, handler.name))
         return with_subclasses(named)
-
-    def make_translator(self) -> Translator:
-        return Translator(self._model, self.list_received())
 
     def list_receivers(self, name: str) -> list[Node]:
         classes = tuple(node for (_, node), handler in self._handlers.items() if handler.name == name)

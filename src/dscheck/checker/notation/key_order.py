@@ -92,8 +92,6 @@ class KeyOrders:
         self._orders: dict[tuple[Keys, int], list[tuple[int, ...]]] = {}
         self.reordered_tables: set[HolderName] = set()
         """The tables that were assigned a dict with their keys in another order."""
-        self.merges_resets = True
-        """Whether a value that a crash restores is represented too. Release 0.5.0 kept its declared order."""
 
     @property
     def count(self) -> int:

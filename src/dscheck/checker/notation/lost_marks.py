@@ -1,4 +1,4 @@
-"""Finds marked functions that would be silently ignored.
+"""Finds marked functions and overrides that would be silently ignored.
 
     class Bank(Model):
         @always
@@ -18,6 +18,8 @@ error for each result of `find_lost_marks` that is certainly a mistake. The othe
 and the search reports them as doubts.
 
 The first two cases above are found in the class, and the third in the syntax tree of the file.
+
+An override is ignored if the catalogue has since renamed the method. `find_renamed_methods` finds that.
 """
 
 from __future__ import annotations
@@ -29,12 +31,11 @@ from collections.abc import Iterator
 from functools import partial
 from inspect import getattr_static, isfunction, unwrap
 from types import CodeType, FunctionType
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.marks import MARKED, Mark, declared_in, mark, mark_of
-from dscheck.checker.notation.members import with_subclasses
-from dscheck.checker.notation.revisions import is_user_class
+from dscheck.checker.notation.members import is_user_class, with_subclasses
 from dscheck.checker.notation.source import (
     SourceFile,
     format_line,
@@ -42,8 +43,13 @@ from dscheck.checker.notation.source import (
     list_functions,
     read_model_file,
 )
+from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.annotations import read_annotations
+from dscheck.common.migration import describe_rename
 from dscheck.common.syntax import NamedFunction, first_line
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
 
 
 class LostMark(NamedTuple):
@@ -147,6 +153,26 @@ def _strip_lines(code: CodeType) -> CodeType:
 def _find_indentation(code: CodeType) -> int:
     line = linecache.getline(code.co_filename, code.co_firstlineno)
     return len(line) - len(line.lstrip())
+
+
+# -- overrides
+
+
+def find_renamed_methods(model: Model) -> Iterator[Doubt]:
+    """Yield a doubt for each method that a subclass defines or removes under a former name.
+
+    It counts even if it is marked or called, since the catalogue's own code uses the current name.
+    """
+    for cls in dict.fromkeys(map(type, (model, *model.layout.nodes))):
+        namespaces = [vars(base) for base in filter(is_user_class, cls.__mro__)]
+        if namespaces and cls is type(model):
+            namespaces.append({name: value for name, value in vars(model).items() if callable(value)})
+        for name in dict.fromkeys(name for members in namespaces for name in members):
+            member = getattr_static(model if cls is type(model) else cls, name)
+            is_method = member is None or callable(member) or isinstance(member, property | classmethod)
+            if is_method and (rename := describe_rename(cls, name)):
+                text = f"{cls.__name__}.{name} overrides nothing, since {rename}; rename it"
+                yield Doubt(text, name=name_doubt("renamed-method", name))
 
 
 # -- functions outside of the class

@@ -20,7 +20,6 @@ from linecache import getline
 from types import FrameType, FunctionType
 from typing import Any, Final
 
-from dscheck._compat.catalogue import list_renamed_methods, with_former_name
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.members import list_members
@@ -236,18 +235,13 @@ def declared_in(cls: type) -> list[Declared]:
     An override keeps the position of the overridden method, and its mark unless it has its own.
     """
     methods: dict[str, Declared | None] = {}
-    renamed = list_renamed_methods(cls)
     for base, name, value in list_members(cls):
         inherited = methods.get(name)
         own_mark = mark_of(value)
         if own_mark is None and inherited is not None and inspect.isfunction(value):
             own_mark = Mark(inherited.kind, inherited.options)
         if own_mark is not None:
-            is_step = own_mark.kind in ("action", "receive")
-            # If the catalogue has renamed a property, results keep its former name, because a name that
-            # appears in output must never change.
-            reported = name if is_step else with_former_name(name, renamed)
-            methods[name] = Declared(own_mark.kind, reported, value, own_mark.options, base)
+            methods[name] = Declared(own_mark.kind, name, value, own_mark.options, base)
         elif inherited is not None:
             methods[name] = None  # `crash_disk = None` in a subclass removes the action
     return [declared for declared in methods.values() if declared is not None]

@@ -7,31 +7,17 @@ first, so it must be the same in every process.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final, NoReturn
-
-from dscheck._compat.catalogue import iter_own_members
+from typing import Any
 
 
-class _Absent:
-    def __get__(self, instance: object, owner: type) -> NoReturn:
-        raise AttributeError(f"this revision of {owner.__name__} has no such attribute")
-
-
-ABSENT: Final[Any] = _Absent()
-"""As a class attribute: the class behaves as if its bases had never defined this name. A former revision of a
-catalogue model hides the later members with it."""
+def is_user_class(cls: type) -> bool:
+    return not cls.__module__.startswith("dscheck.") and cls is not object
 
 
 def list_members(cls: type) -> list[tuple[type, str, Any]]:
     """Return (defining class, name, value) for each definition, inherited ones first, overridden too."""
-    members: list[tuple[type, str, Any]] = []
-    for base in reversed(cls.__mro__[:-1]):  # without `object`
-        for name, value in iter_own_members(base, cls):
-            if value is ABSENT:
-                members = [member for member in members if member[1] != name]
-            else:
-                members.append((base, name, value))
-    return members
+    bases = reversed(cls.__mro__[:-1])  # without `object`
+    return [(base, name, value) for base in bases for name, value in vars(base).items()]
 
 
 def with_subclasses[T](roots: Iterable[type[T]]) -> list[type[T]]:

@@ -2,19 +2,14 @@
 
 Defining a subclass checks its declarations. Instantiating it resolves the parameters, runs `setup` to get the
 nodes and initial states (`layout`), and resolves the annotations of its actions and properties.
-
-A user's subclass of a catalogue model gets the latest revision. If it fails to instantiate or conflicts with
-that, it falls back to a former revision, for which it was probably written.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sized
-from contextlib import suppress
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, SupportsIndex, cast
 
-from dscheck._compat.restored_names import restore_names
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.assertions import reject_conditions_as_messages, reject_stripped_asserts
 from dscheck.checker.notation.behaviour import Behaviour
@@ -26,20 +21,11 @@ from dscheck.checker.notation.constants import (
 from dscheck.checker.notation.lost_marks import LostMark, find_displaced_marks, find_lost_marks
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.namesakes import is_unrelated
 from dscheck.checker.notation.network import NETWORK_KINDS, InFlight
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param, parameters_of, resolve_parameters
 from dscheck.checker.notation.pinned import Count, PinnedCounterexample
 from dscheck.checker.notation.properties import LIVENESS
-from dscheck.checker.notation.revision_conflicts import find_conflict
-from dscheck.checker.notation.revisions import (
-    at_revision,
-    find_original,
-    find_revision,
-    iter_fallbacks,
-    match_revision,
-)
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import set_up
 from dscheck.checker.notation.variables import variables_of
@@ -100,8 +86,6 @@ class Model(VariableOwner):
         capture_local_names(cls)  # annotations may name the locals of an enclosing function
         check_names(cls, Model)
         freeze_class_constants(cls)  # a mutable constant would be state that the search cannot see
-        # A subclass may override a renamed catalogue method by its former name.
-        restore_names(cls, is_unrelated)
         cls.mutants = []
         cls.pinned = vars(cls).get("pinned", ())
         if "__init__" in vars(cls):
@@ -123,20 +107,8 @@ class Model(VariableOwner):
 
     def __init__(self, **params: Any) -> None:
         cls = type(self)
-        restore_names(cls, is_unrelated)  # again, because a test may have patched the class
         _reject_lost_marks(find_lost_marks(cls, Model))
-        try:
-            _initialize(self, cls, params)
-        except Exception as error:
-            if not _fall_back(self, params, str(error)):
-                raise
-        else:
-            # A conflict is a sign that the subclass was written for a former revision, such as a helper with
-            # the name of a property that was added later. If no former revision works, the latest is used
-            # after all.
-            conflict = find_conflict(cls, map(type, self.layout.nodes))
-            if conflict and not _fall_back(self, params, conflict):
-                _initialize(self, cls, params)  # the failed attempts have overwritten it
+        _initialize(self, params)
         vars(self)["_given_parameters"] = frozenset(params)
         reject_conditions_as_messages(self)
         if not __debug__:
@@ -191,7 +163,7 @@ class Model(VariableOwner):
                 f"make({kind.__name__}, {count!r}, ...): {count!r} is not a valid number of nodes; write an "
                 f"int from 0 to {_MAX_NODES}"
             )
-        return self._require_setup("make").make(match_revision(kind, type(self)), count, prefix)
+        return self._require_setup("make").make(kind, count, prefix)
 
     def remove(self, node: Node) -> None:
         """Remove a node, in `setup`, to build a topology that `make` alone cannot.
@@ -279,9 +251,8 @@ def _reject_lost_marks(marks: Iterable[LostMark]) -> None:
         raise ModelError(mistakes[0])
 
 
-def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> None:
-    vars(model).clear()
-    object.__setattr__(model, "__class__", cls)
+def _initialize(model: Model, params: Mapping[str, Any]) -> None:
+    cls = type(model)
     values = resolve_parameters(cls, params)
     _check_budgets(cls, declared_in(cls))
     # A parameter becomes an ordinary attribute. A budget does not, because it is a variable.
@@ -296,42 +267,6 @@ def _initialize(model: Model, cls: type[Model], params: Mapping[str, Any]) -> No
     for start in model.layout.starts:
         for message in start.sent:
             model.handler(message)  # raises if there is no handler
-
-
-def _fall_back(model: Model, params: Mapping[str, Any], conflict: str) -> bool:
-    """Initialize a subclass of a catalogue model with the latest former revision that works.
-
-    Return whether there is one. `conflict` is the reason why the latest revision does not fit.
-    """
-    cls = type(model)
-    for former in iter_fallbacks(cls, conflict):
-        with suppress(Exception):  # the caller goes on with the latest revision, or reports its error
-            _initialize(model, former, _drop_newer_defaults(params, cls, former))
-            return True
-    return False
-
-
-def _drop_newer_defaults(params: Mapping[str, Any], cls: type, former: type) -> dict[str, Any]:
-    """Remove the parameters that a former revision lacks, where they have their defaults.
-
-    One with another value stays, so that the former revision rejects it and does not silently ignore it.
-    """
-    known = parameters_of(former)
-    newer = {name: param.default for name, param in parameters_of(cls).items() if name not in known}
-    return {name: value for name, value in params.items() if (name, value) not in newer.items()}
-
-
-def with_revision(model: Model, revision: int) -> Model:
-    """Return a catalogue model, or a subclass, with the same parameters in that revision.
-
-    Raises:
-        ModelError: There is no such revision, or it lacks a parameter that was set.
-    """
-    if find_revision(type(model)) == revision:
-        return model
-    cls = find_original(type(model))
-    revised: type[Model] = at_revision(cls, revision)
-    return revised(**_drop_newer_defaults(model.params, cls, revised))
 
 
 def _check_budgets(cls: type[Model], methods: Iterable[Declared]) -> None:

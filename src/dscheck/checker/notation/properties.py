@@ -22,8 +22,6 @@ from functools import partial
 from inspect import isfunction, unwrap
 from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, overload
 
-from dscheck._compat.catalogue import list_renamed_methods, with_former_name
-from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.closures import can_call, needs_arguments
 from dscheck.checker.notation.conditions import describe_value, to_bool
 from dscheck.checker.notation.formulas import Formula, FormulaScope, Operand, combine
@@ -315,15 +313,13 @@ def mutant[M: Model](
             name = getattr(cls, "__name__", "Wrong")
             raise ModelError(f"@mutant(of={of.__name__}) on {name}: write `class {name}({of.__name__})`")
         properties = [declared.name for declared in declared_in(cls) if declared.kind in PROPERTIES]
-        # A property of a catalogue model may have had another name in an earlier release. Both names work.
-        broken = translate_name(cls, breaks)
-        if broken not in (*properties, "deadlock"):
+        if breaks not in (*properties, "deadlock"):
             raise ModelError(
                 f"{cls.__name__} cannot break {breaks!r}, which is not a property of {of.__name__}; "
                 f"write one of {', '.join([*properties, 'deadlock'])}"
             )
         of.mutants.append(cls)
-        cls.breaks = with_former_name(broken, list_renamed_methods(cls))
+        cls.breaks = breaks
         cls.caught = PinnedCounterexample(params or {}, steps, needs_params)
         return cls
 

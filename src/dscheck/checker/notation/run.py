@@ -213,11 +213,6 @@ class Run(ABC):
     """The search's record of the orders of keys. If it is None, every dict keeps its order."""
     has_met_order = False
     """Whether the method has got a dict whose order the state may have lost."""
-    has_stale_copy = False
-    """Whether a live copy of a node may have given another value than a snapshot would."""
-
-    shared_containers: frozenset[tuple[Node, str]] = frozenset()
-    """The container variables that the method has read through a live copy, each as its node and name."""
 
     splits: Mapping[Place, Split] = MappingProxyType({})
     chooses_members = False
@@ -232,10 +227,6 @@ class Run(ABC):
     def open_parts(self, place: Place) -> PartBuffer:
         """Return the buffer of a place in `splits`."""
         raise NotImplementedError
-
-    def has_changed(self, owner: Node, name: str) -> bool:
-        """Only a tracked run knows this."""
-        return False
 
     def note_copy(self) -> None:
         self.has_copies = True

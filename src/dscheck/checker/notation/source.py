@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from functools import cached_property, lru_cache
 from inspect import isfunction, unwrap
@@ -71,8 +72,19 @@ class SourceFile:
 
     @cached_property
     def used_names(self) -> frozenset[str]:
-        """The names and attributes that the file refers to, and its strings, as in `getattr(s, "term")`."""
-        return frozenset(iter_used_names(self.tree, attributes=True))
+        """The names and attributes that the file refers to, and its strings, as in `getattr(s, "term")`.
+
+        `super().name` in the method `name` does not count, since it runs only if that method does.
+        """
+        counts = Counter(iter_used_names(self.tree, attributes=True))
+        if "super" not in counts:
+            return frozenset(counts)
+        for function in (one for one in self.definitions if isinstance(one, NamedFunction)):
+            for node in ast.walk(function):
+                match node:
+                    case ast.Attribute(value=ast.Call(func=ast.Name("super")), attr=function.name):
+                        counts[function.name] -= 1
+        return frozenset(+counts)
 
 
 def _iter_definitions(node: ast.AST, scope: Scope) -> Iterator[tuple[ast.ClassDef | NamedFunction, Scope]]:

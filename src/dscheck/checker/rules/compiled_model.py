@@ -17,7 +17,6 @@ from traceback import format_exception_only
 from typing import TYPE_CHECKING, Any, cast
 
 from dscheck._engine import Contradiction, Rules
-from dscheck.checker.notation.copies import check_live_copies
 from dscheck.checker.notation.precision import MEMBERS, CannotSplit, NeedsPrecision
 from dscheck.checker.notation.printing import Printed, capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
@@ -89,13 +88,9 @@ class CompiledModel(ABC):
         selected: Collection[str],
         surroundings: Surroundings | None,
         *,
-        legacy: bool,
         unsplit: Container[str] | None,
     ) -> None:
-        """`selected` are the names of the predicates to compile.
-
-        `legacy` is for resuming a checkpoint of version 1, which needs the encoding of that version.
-        """
+        """`selected` are the names of the predicates to compile."""
         self.model = model
         self.surroundings = surroundings
         self.rules = Rules()
@@ -104,7 +99,7 @@ class CompiledModel(ABC):
             from dscheck.checker.rules.monitors.properties import monitored_properties
 
             monitored = monitored_properties(model, selected)
-        self.encoding = Encoding(model, self.rules, monitored, legacy=legacy, unsplit=unsplit)
+        self.encoding = Encoding(model, self.rules, monitored, unsplit=unsplit)
         self.initial = encode_initial_states(self.encoding)
         self.instances: list[Instance] = []
         self.retired: set[int] = set()
@@ -310,9 +305,6 @@ class CompiledModel(ABC):
         if run.has_copies:
             self.has_copies = True
             self.stored_copies |= run.stored_copies
-            # For an old checkpoint, a copy reads the node's current values. This raises if a real snapshot
-            # might have had other values.
-            check_live_copies(run)
         if isinstance(run, RefinementRun):
             self.claim_places(tree, run.abstract.touched())
         elif leaf >= 0:  # it was enabled and raised nothing

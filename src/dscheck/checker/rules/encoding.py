@@ -37,17 +37,9 @@ class Encoding:
         rules: Rules,
         monitored: Sequence[MonitoredProperty] = (),
         *,
-        legacy: bool = False,
         unsplit: Container[str] | None = None,
     ) -> None:
-        """`legacy` is for resuming a checkpoint of version 1, and turns off two optimisations.
-
-        A checkpoint has digests of the calls to the engine, and a resumed search must repeat exactly those
-        calls. So the model's loops then read all elements, and the engine gets new values one at a time.
-
-        `unsplit` is as for `find_splits`. If it is None, no value is split.
-        """
-        self.is_legacy = legacy
+        """`unsplit` is as for `find_splits`. If it is None, no value is split."""
         self.model, self.layout, self.rules = model, model.layout, rules
         self.monitored = monitored
         """The properties such as @linearizable. A monitor numbers its states itself, and its slot adopts that
@@ -57,10 +49,10 @@ class Encoding:
         for message in (message for start in self.layout.starts for message in start.sent):
             if message._packed is not None:
                 self.key_orders.represent(message._packed)
-        self.slots = Slots(rules, batches_values=not legacy)
+        self.slots = Slots(rules)
         self.network = create_network(model, self.slots)
-        self.loops = None if legacy else Loops(self.layout, self.slots, self.network, unsplit or ())
-        """Lets the model's loops skip the elements that their conditions reject; None with `legacy`."""
+        self.loops = Loops(self.layout, self.slots, self.network, unsplit or ())
+        """Lets the model's loops skip the elements that their conditions reject."""
         assigned_in_setup = (place for start in self.layout.starts for place in start.values)
         self._fixed = list(dict.fromkeys([*self.layout.places, *assigned_in_setup]))
         """The places that have a slot from the start."""

@@ -80,10 +80,9 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
             # reuses this run in a later state, so the run reads the members.
             for element in run.members(collection):
                 run.write(layout.member_place(collection, element), collection.absent)
-    orders = run.key_orders if run.key_orders and run.key_orders.merges_resets else None
     for place in layout.places:
         if is_reset(place) and not (layout.links and layout.processes.find_owner(place)):
-            run.write(place, represent_stored(orders, place, layout.default(place)))
+            run.write(place, represent_stored(run.key_orders, place, layout.default(place)))
 
 
 def restart(run: Run, layout: Layout, node: Node) -> None:

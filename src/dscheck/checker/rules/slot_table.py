@@ -59,9 +59,7 @@ class _Declarations(dict[Place, _Declaration]):
 
 
 class Slots:
-    def __init__(self, rules: Rules, *, batches_values: bool = True) -> None:
-        """Without `batches_values`, new values are reported one at a time, as old checkpoints need."""
-        self._batches_values = batches_values
+    def __init__(self, rules: Rules) -> None:
         self._rules = rules
         self.splits: dict[Place, Split] = {}
         self.on_allocation: Callable[[Slot], None] | None = None
@@ -201,10 +199,8 @@ class Slots:
         if isinstance(function, Update):
             after = function.apply_to_numbers(before)
             slot.grow()
-        elif self._batches_values:
-            after = slot.numbers_of([function(slot.values[value]) for value in before])
         else:
-            after = [slot.number_of(function(slot.values[value])) for value in before]
+            after = slot.numbers_of([function(slot.values[value]) for value in before])
         self._rules.define_operator(operator, list(zip(before, after, strict=True)))
 
     def describe(self, observation: int) -> str:

@@ -22,7 +22,6 @@ from operator import itemgetter
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._compat.translation import translate_name
 from dscheck._engine import NO_MEMBER
 from dscheck.checker.notation.closures import can_call
 from dscheck.checker.notation.model import Model
@@ -98,7 +97,6 @@ class System(CompiledModel):
         surroundings: Surroundings | None = None,
         direct: Direct = "auto",
         compile_mode: Compile = "on",
-        legacy: bool = False,
         unsplit: Container[str] | None = None,
         is_abstract: bool = False,
     ) -> None:
@@ -107,14 +105,14 @@ class System(CompiledModel):
         `properties` are the names of those to check; None selects the default ones. `seed` selects the
         sample of the audit. With `surroundings`, runs are checked for caches, randomness and changes outside
         the state. `direct` says when methods run directly, and `compile_mode` whether those runs are
-        compiled. `legacy` numbers the values as an old checkpoint did, so that it can be resumed.
+        compiled.
 
         With `unsplit`, values and invariants are split into parts, except those with these labels. The caller
         must then handle CannotSplit. `is_abstract` is for the model that another refines, which further
         choices would make more permissive.
         """
         selected = _select_properties(model, properties)
-        super().__init__(model, selected, surroundings, legacy=legacy, unsplit=unsplit)
+        super().__init__(model, selected, surroundings, unsplit=unsplit)
         self.allowance = Part()
         """The work that the audits may take. Only `explore` limits it."""
         self.sampled_runs = SampledRuns(self.instances)
@@ -172,10 +170,7 @@ class System(CompiledModel):
             )
         spec = _create_abstract_model(declared, self.model)
         surroundings = self.surroundings and Surroundings(spec)
-        legacy = self.encoding.is_legacy
-        self.spec = System(
-            spec, properties=(), seed=self._seed, surroundings=surroundings, legacy=legacy, is_abstract=True
-        )
+        self.spec = System(spec, properties=(), seed=self._seed, surroundings=surroundings, is_abstract=True)
         # The mapping assigns the abstract model's variables, and the engine applies these writes to a state
         # in which every number is 0. For a possible member of a set or dict, 0 means "absent". So the state
         # with the declared values (`default`) must be all zeros too.
@@ -216,8 +211,7 @@ class System(CompiledModel):
         self, path: Sequence[EngineStep], states: int, budget: Budget, mode: str, scope: Scope
     ) -> None:
         self.model.layout.check_sharing()
-        if self.encoding.loops is not None:
-            self.encoding.loops.check_counts()
+        self.encoding.loops.check_counts()
         self._check_split_orders()  # also before the audits, which Ctrl-C may end
         with phases.auditing("proxies"):
             self.stand_in_audit.run(path, budget, mode, self.allowance.take(0.25))
@@ -544,14 +538,13 @@ def _select_properties(model: Model, properties: Collection[str] | None) -> set[
     """Return the names of the properties to check, and of all @bound and @ends methods.
 
     The latter define where runs stop, so they apply to every search. Lemmas, which support a proof, are
-    checked only if they are named. A name from an earlier release is translated.
+    checked only if they are named.
     """
     always_selected = {declared.name for kind in ("bound", "ends") for declared in model.declared(kind)}
     available = list_default_properties(model)
     if properties is None:
         return always_selected.union(available)
     available += [declared.name for kind in LEMMAS for declared in model.declared(kind)]
-    properties = [translate_name(type(model), name) for name in properties]
     for name in properties:
         if name not in available:
             raise ModelError(f"{model} has no property {name!r}; it has {', '.join(available) or 'none'}")

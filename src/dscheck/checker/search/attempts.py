@@ -7,7 +7,7 @@ Each attempt is an `Exploration`. In five cases the search is repeated:
   has that in its states or choices; see notation/precision.py.
 * The audit cannot try all orders of the keys. Another search decides; see ordered_search.py.
 * A value changes its shape. The next search does not split it; see notation/shapes.py.
-* A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
+* The journal of a checkpoint that another version wrote does not replay; see checkpoint.py.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import (
     CannotSplit,
@@ -122,8 +121,8 @@ class Attempts:
             try:
                 # The search counts as discarded, unless it turns out to be the last.
                 with Phase(phases.DISCARDED, is_whole=True) as phase:
-                    result = _run_with_fitting_copies(exploration, checkpoint, self.progress)
-                    if result is not None and not exploration.needs_tracked_runs:
+                    result = exploration.run(self.progress)
+                    if not exploration.needs_tracked_runs:
                         if isinstance(exploration, Exploration):
                             result = self._decide_orders(exploration, result, request)
                         phase.name, phase.is_whole = phases.OTHER, False
@@ -140,24 +139,8 @@ class Attempts:
                 if checkpoint is not None:
                     checkpoint.restart_with(model.layout.precision)
                 continue
-            if result is None:  # the checkpoint has prepared another attempt
+            except CheckpointReopened:
                 continue
             if not exploration.needs_tracked_runs:
                 return model, result
             request = replace(request, direct="off")
-
-
-def _run_with_fitting_copies(
-    exploration: Exploration | DividedWalks, checkpoint: Checkpoint | None, progress: Progress | None
-) -> Result | None:
-    """Search with the kind of copies of nodes that the checkpoint needs. None means to try again."""
-    if checkpoint is None:
-        return exploration.run(progress)
-    try:
-        with uses_live_copies.set(checkpoint.has_live_copies):
-            return exploration.run(progress)
-    except CopyMismatch:
-        checkpoint.resolve_copy_mismatch()
-        return None
-    except CheckpointReopened:
-        return None

@@ -289,11 +289,8 @@ class Exploration:
             surroundings=self._surroundings,
             direct=self._request.direct,
             compile_mode=self._request.compile,
-            legacy=self._checkpoint is not None and self._checkpoint.has_legacy_encoding,
             unsplit=self._unsplit,
         )
-        if self._checkpoint is not None:
-            self._system.encoding.key_orders.merges_resets = self._checkpoint.merges_resets
 
     def _prepare(self) -> None:
         """Set `_search` for the next attempt, according to the current guess at the symmetry.

@@ -13,7 +13,7 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.model import Model, with_revision
+from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.precision import with_precision
 from dscheck.checker.notation.properties import TEMPORAL
@@ -327,13 +327,10 @@ class _Search:
         def search(request: Request, earlier: Sequence[Result], progress: Progress | None) -> Result:
             if not earlier:
                 return self.run(models, request, progress)
-            options, instances, first, spent = self._options, models, earlier[0], budget.elapsed()
+            options, first, spent = self._options, earlier[0], budget.elapsed()
             if options.checkpoint is not None:
                 options = replace(options, checkpoint=Path(options.checkpoint, f"search-{len(earlier) + 1}"))
-                # The checkpoint of the first search may have selected a former revision of the model.
-                if first.origin.revision is not None:
-                    instances = [with_revision(model, first.origin.revision) for model in models]
-            result = _Search(options, self._pool, spent).run(instances, request, progress)
+            result = _Search(options, self._pool, spent).run(models, request, progress)
             # `dscheck resume` needs the outer folder.
             return replace(result, seconds=max(result.seconds - spent, 0.0), checkpoint=first.checkpoint)
 
@@ -346,7 +343,6 @@ class _Search:
 
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         with self._open_checkpoint(model, request) as checkpoint:
-            model = checkpoint.model if checkpoint else model
             model = with_precision(model, checkpoint.precision) if checkpoint else model
             attempts = Attempts(self._start_budget(request), self._threads, progress, checkpoint, self._pool)
             return attempts.decide(model, request)

@@ -19,7 +19,6 @@ from typing import Any, Final
 
 from dscheck.checker.catalogue import Reference, find_reference, format_path
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.revisions import find_original, find_pinned_revision
 from dscheck.checker.search.request import UNLIMITED_WALKS, Request, checks_deadlock
 from dscheck.common.files import find_working_directory
 from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
@@ -34,8 +33,6 @@ class Invocation:
 
     model: str
     """The name of its class."""
-    revision: int | None
-    """The version of a catalogue model that `at_revision` has selected, if the class is its result."""
     reference: Reference | None
     """How the command line names the model; None if it cannot run this search."""
     params: Mapping[str, Any]
@@ -50,10 +47,9 @@ class Invocation:
         return self._format_call() if self.reference is None else " ".join(self._list_words(self.reference))
 
     def _format_call(self) -> str:
-        cls = self.model if self.revision is None else f"at_revision({self.model}, {self.revision})"
         params = ", ".join(f"{name}={value!r}" for name, value in self.params.items())
         options = "".join(f", {name}={value!r}" for name, value in self.options.items())
-        return f"explore({cls}({params}){options})"
+        return f"explore({self.model}({params}){options})"
 
     def _list_words(self, reference: Reference) -> Iterator[str]:
         yield "dscheck explore"
@@ -81,8 +77,7 @@ class Invocation:
 
 def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     """Describe a search. `engine` has found the counterexample; another one may find a different one."""
-    # dscheck may have run a stand-in for the user's class, but the command must name the class itself.
-    cls: type[Model] = find_original(type(model))
+    cls = type(model)
     values = {field.name: getattr(request, field.name) for field in fields(request)}
     values.update(engine=engine)
     if engine == "explicit":
@@ -104,9 +99,7 @@ def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     if reference is not None and cls.caught:
         default_params.update(cls.caught.params)
     params = {name: value for name, value in model.params.items() if value != default_params.get(name, value)}
-    return Invocation(
-        cls.__name__, find_pinned_revision(cls), reference, params, options, flags, find_working_directory()
-    )
+    return Invocation(cls.__name__, reference, params, options, flags, find_working_directory())
 
 
 def _to_flag(name: str, value: object = True) -> str:

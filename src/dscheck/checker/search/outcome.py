@@ -8,9 +8,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._compat.reported_names import list_former_names
-from dscheck.checker.notation.marks import declared_in
-from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.text import render_lines
@@ -36,10 +33,6 @@ class Origin:
     name: str
     module: str
     file: str | None
-    revision: int | None = None
-    """The revision of the catalogue model that it is or inherits from, if any."""
-    former_names: Mapping[str, str] = field(default_factory=dict, compare=False)
-    """For the class and its steps, properties and messages: the name in release 0.2.0, by current name."""
 
 
 def find_origin(model: type[Model]) -> Origin:
@@ -47,11 +40,7 @@ def find_origin(model: type[Model]) -> Origin:
         file = inspect.getsourcefile(model)
     except TypeError, OSError:  # defined at a prompt or in a notebook
         file = None
-    return Origin(model.__qualname__, model.__module__, file, find_revision(model), find_former_names(model))
-
-
-def find_former_names(model: type[Model]) -> dict[str, str]:
-    return list_former_names(model, {method.name for method in declared_in(model)})
+    return Origin(model.__qualname__, model.__module__, file)
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)

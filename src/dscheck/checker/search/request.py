@@ -13,8 +13,6 @@ from inspect import signature
 from os import PathLike
 from typing import Annotated, Any, Final, Literal, NamedTuple, cast
 
-from dscheck._compat.reported_names import report_as_selected
-from dscheck._compat.translation import translate_names
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.model import Model
@@ -258,8 +256,7 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
         stuck=arguments["deadlock"] is not False,
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
-        # The user may have named properties as an earlier release did.
-        properties=translate_names(model, arguments["properties"]),
+        properties=collect_names(arguments["properties"]),
         accept=parse_accepted(arguments.get("accept", ())),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
@@ -284,6 +281,11 @@ class DeferredModel(NamedTuple):
 
     def set_up(self) -> Model:
         return self.cls(**self.params)
+
+
+def collect_names(properties: Iterable[str] | None) -> tuple[str, ...] | None:
+    """Return the selected properties without repetitions. None, which selects all, stays None."""
+    return None if properties is None else tuple(dict.fromkeys(map(str, properties)))
 
 
 def resolve_model(
@@ -318,8 +320,7 @@ def model_parameters_first[Function: Callable[..., Any]](
     existing call. The `reserved` options are those that the function has always had. If one of them is also a
     parameter of the model, passing it is a TypeError, since the caller may mean either.
 
-    The function receives the class and its parameters as a `DeferredModel`. If the caller has selected the
-    model or a property by its name in an earlier release, the result reports it under that name too.
+    The function receives the class and its parameters as a `DeferredModel`.
     """
 
     def decorate(function: Function) -> Function:
@@ -331,8 +332,7 @@ def model_parameters_first[Function: Callable[..., Any]](
             cls = model_class(model) if isinstance(model, str) else model
             if not (isinstance(cls, type) and issubclass(cls, Model)):
                 # An instance or a `DeferredModel` already has its parameters, so nothing is separated.
-                cls = model.cls if isinstance(model, DeferredModel) else type(model)
-                return report_as_selected(function(*args, **named), cls, "", named.get("properties"))
+                return function(*args, **named)
             declared = parameters_of(cls)
             # A keyword that is no option goes to the model even if it is not declared, so that the model
             # reports the error.
@@ -347,9 +347,7 @@ def model_parameters_first[Function: Callable[..., Any]](
                     f"{name} may be an argument of {function.__name__}() or of the model: "
                     f"write {function.__name__}({cls.__name__}({name}=...))"
                 )
-            outcome = function(DeferredModel(cls, params), *args[1:], **named)
-            reference = model if isinstance(model, str) else ""
-            return report_as_selected(outcome, cls, reference, named.get("properties"))
+            return function(DeferredModel(cls, params), *args[1:], **named)
 
         return cast(Function, call)
 

@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED
 from dscheck.checker.rules import phases
@@ -22,6 +21,7 @@ from dscheck.checker.search.request import Request
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.errors import DscheckError
 from dscheck.common.notices import Notice
+from dscheck.common.outcome import to_plain_json
 from dscheck.common.report.tree import Block, Fact, Figure, Report, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
@@ -192,7 +192,7 @@ class Result(SearchOutcome):
                 "remainder": None if self.remainder is None else self.remainder.to_json(),
                 "unfinished": self.unfinished,
             }
-        return to_plain_json(data, self.origin.former_names)
+        return to_plain_json(data)
 
     def _profile_json(self) -> dict[str, Any]:
         serial = phases.list_serial_seconds(self.phases, self.parallel_phases)

@@ -9,8 +9,6 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dscheck._engine import Report, Search
-from dscheck.checker.notation.inheritance import explain_violation
-from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules import phases
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
@@ -206,9 +204,6 @@ class FinishedSearch:
         yield from map(str, find_unstarted(self.system.model))
         if finding.kind == "stuck":
             yield stuck.ADVICE
-        cls = type(self.system.model)
-        if note := describe_former_revision(cls) or explain_violation(cls, finding.name):
-            yield note
 
     def _find_missed_goal(self, goals: Iterable[Goal]) -> Finding | None:
         """Return the first unreached goal as a violation."""

@@ -14,7 +14,6 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.precision import (
@@ -29,7 +28,7 @@ from dscheck.checker.notation.properties import LEMMAS, PROPERTIES
 from dscheck.checker.rules.audits.surroundings import Surroundings, run_precisely
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.rules.system import System, list_default_properties
-from dscheck.checker.search.request import checks_deadlock, resolve_model
+from dscheck.checker.search.request import checks_deadlock, collect_names, resolve_model
 from dscheck.checker.stepping.inspection import Inspection
 from dscheck.checker.stepping.lookahead import Lookahead, Searcher
 from dscheck.checker.stepping.moves import EnabledStep, Moves
@@ -42,8 +41,8 @@ from dscheck.checker.traces.from_engine import (
     read_variables,
 )
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
-from dscheck.checker.traces.replay import Replay, Retraced, prepare_replay, replay_trace
-from dscheck.checker.traces.saved_results import read_result
+from dscheck.checker.traces.replay import Replay, Retraced, replay_trace
+from dscheck.checker.traces.saved_results import migrate_saved, read_result, read_saved_trace
 from dscheck.checker.traces.terminal import format_counterexample
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write, back_up_foreign
@@ -99,7 +98,7 @@ class Stepper:
         **params: Any,
     ) -> None:
         self._model = resolve_model(model, params, Stepper)
-        self._selected = translate_names(type(self._model), properties)
+        self._selected = collect_names(properties)
         self._deadlock = deadlock
         self._unabridged: tuple[_Saved, int] | None = None
         """The run and the position before `reload`, until the user changes the run."""
@@ -333,8 +332,8 @@ class Stepper:
         """
         data = saved if isinstance(saved, Mapping) else read_result(Path(saved))
         source = "the saved result" if isinstance(saved, Mapping) else saved
-        model, trace, finding, _ = prepare_replay(data, self._model, source)
-        selected = self._selected
+        trace, finding = read_saved_trace(migrate_saved(data, source, type(self._model)), source)
+        model, selected = self._model, self._selected
         if finding is not None and finding.kind in (*PROPERTIES, *LEMMAS):
             names = list_default_properties(model) if selected is None else selected
             if finding.name not in names and finding.name in (

@@ -28,27 +28,22 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Trace
 
 
-def generate_test(
-    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace, revision: int | None = None
-) -> str:
+def generate_test(origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace) -> str:
     """Return the source of a pytest module.
 
-    `origin` has the model's `name`, `module`, `file` and `params`. `revision` is set if the trace needs an
-    earlier model revision.
+    `origin` has the model's `name`, `module`, `file` and `params`.
     """
-    return "\n".join(_generate_lines(origin, sentence, finding, trace, revision)) + "\n"
+    return "\n".join(_generate_lines(origin, sentence, finding, trace)) + "\n"
 
 
 def _generate_lines(
-    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace, revision: int | None
+    origin: Mapping[str, Any], sentence: str, finding: Finding, trace: Trace
 ) -> Iterator[str]:
     name = origin["name"]
     params = ", ".join(f"{key}={value!r}" for key, value in origin["params"].items())
     yield f"# {escape_unprintable(sentence)}"
     yield ""
     yield "from dscheck import retrace"
-    if revision is not None:
-        yield "from dscheck.models import at_revision"
     # A file outside a package may have been loaded under another name, so import it by its own.
     in_package = "." in origin["module"] or not origin["file"]
     module = origin["module"] if in_package else Path(origin["file"]).stem
@@ -58,8 +53,7 @@ def _generate_lines(
     yield ""
     yield f"def test_{_to_identifier(name)}_{_to_identifier(finding.name)}() -> None:"
     yield "    outcome = retrace("
-    model = name if revision is None else f"at_revision({name}, {revision})"
-    yield f"        {model}({params}),"
+    yield f"        {name}({params}),"
     for step in trace.steps:
         picks = "".join(f", {pick}" for pick in step.picks)
         yield f"        ({_quote(step.label)}{picks})," if picks else f"        {_quote(step.label)},"

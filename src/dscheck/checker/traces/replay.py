@@ -1,8 +1,7 @@
 """Replay of a saved counterexample against the current model, in Python.
 
-Each saved step is found by its label, and is taken with the saved picks. Names from earlier releases of a
-catalogue model are translated. Saved effects that differ from the current ones are reported, but do not stop
-a replay.
+Each saved step is found by its label, and is taken with the saved picks. Saved effects that differ from the
+current ones are reported, but do not stop a replay.
 """
 
 from __future__ import annotations
@@ -13,11 +12,10 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.model import Model, with_revision
+from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.printing import capturing_prints
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
 from dscheck.checker.notation.values import format_value, sort_entries
 from dscheck.checker.rules.audits.set_order import require_saved_orders
 from dscheck.checker.rules.audits.surroundings import run_precisely
@@ -28,16 +26,18 @@ from dscheck.checker.traces.from_engine import build_step, build_trace, count_me
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.reproduce import reproduce_finding
-from dscheck.checker.traces.saved_results import read_saved_revision, read_saved_trace
+from dscheck.checker.traces.saved_results import migrate_saved, read_saved_trace
 from dscheck.checker.traces.terminal import format_counterexample, list_facts
 from dscheck.checker.traces.trace import Step, Trace, TraceMessage
 from dscheck.common.account import Account
-from dscheck.common.errors import HiddenState
+from dscheck.common.errors import HiddenState, ModelError
 from dscheck.common.limits import Budget, Limits
+from dscheck.common.migration import find_renames, rename_label
 from dscheck.common.outcome import Outcome
-from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
+from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.user_frames import is_service_class
 from dscheck.common.verdict import Verdict
+from dscheck.common.version import version
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -59,14 +59,15 @@ class Replay(Outcome):
     """The differences between the current and the saved effects of the steps."""
     obstacle: str | None
     """The reason why a saved step could not be taken; None if all could."""
-    revision_note: str = ""
-    """A note, if the catalogue has a later revision of the model."""
     shows_states: bool = False
     """Whether the report has the full first and last state of the trace."""
     folds_rounds: bool = True
     """Whether the report folds the repeated rounds of a long trace."""
     had_finding: bool = True
     """False for a run that `dscheck step` has saved without a violation."""
+    outdated: Finding | None = None
+    """The saved violation, if another release saved it for a catalogue model, and it does not recur. The
+    model may have been corrected, so the report shows the trace as it was saved."""
 
     @property
     def verdict(self) -> Verdict:
@@ -91,21 +92,24 @@ class Replay(Outcome):
         return f"The trace still applies, and {self.finding.name} still fails at its end"
 
     def report(self) -> Report:
-        facts = [Fact("note", self.revision_note, "warning")] if self.revision_note else []
-        facts += [Fact("changed", difference) for difference in self.differences]
+        facts = [Fact("changed", difference) for difference in self.differences]
         if self.obstacle is not None:
             facts.append(Fact("stopped", f"step {len(self.trace.steps) + 1}: {self.obstacle}"))
         if self.finding is not None:
             facts += list_facts(self.finding)
+        evidence = self._draw(self.trace, self.finding)
+        blocks: list[Block] = [evidence, Facts(facts)] if self.finding else [Facts(facts), evidence]
+        if self.outdated is not None:
+            note = "another release saved this trace, and the catalogue's model may have been corrected since"
+            facts = [Fact("as saved", note, "warning"), *list_facts(self.outdated)]
+            blocks += [Facts(facts), self._draw(self.saved, self.outdated)]
+        return Report(self.sentence(), self.verdict, blocks)
+
+    def _draw(self, trace: Trace, finding: Finding | None) -> Figure:
         options = {"shows_states": self.shows_states, "folds_rounds": self.folds_rounds}
-        evidence = Figure(
-            lambda: render_evidence(self.trace, self.finding, **options),
-            fallback=[Preformatted(format_counterexample(self.trace, self.finding, **options))],
-        )
-        return Report(
-            self.sentence(),
-            self.verdict,
-            [evidence, Facts(facts)] if self.finding else [Facts(facts), evidence],
+        return Figure(
+            lambda: render_evidence(trace, finding, **options),
+            fallback=[Preformatted(format_counterexample(trace, finding, **options))],
         )
 
     def __bool__(self) -> bool:
@@ -121,8 +125,7 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
     Args:
         saved: the output of `Result.to_json`.
-        model: the model to replay it on. If it is or extends a catalogue model that has been corrected since
-            the result was saved, the revision of that time is used.
+        model: the model to replay it on.
 
     Returns:
         The replayed trace, its differences from the saved one, and the violation if it recurs.
@@ -135,19 +138,13 @@ def replay(saved: Mapping[str, Any], model: Model) -> Replay:
 
 def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Replay:
     """As `replay`; errors name `source` as the origin of the data."""
-    return replay_trace(*prepare_replay(saved, model, source))
-
-
-def prepare_replay(
-    saved: Mapping[str, Any], model: Model, source: object
-) -> tuple[Model, Trace, Finding | None, set[str] | None]:
-    """Return the arguments of `replay_trace` for a saved result, with the model in the needed revision."""
-    translate = model._behaviour.make_translator().translate_json
-    trace, finding = read_saved_trace(saved, source, translate)
-    selected = translate(saved.get("request", {}).get("properties"), "properties")
-    if revision := find_needed_revision(type(model), read_saved_revision(saved)):
-        model = with_revision(model, revision)
-    return model, trace, finding, None if selected is None else set(selected)
+    saved = migrate_saved(saved, source, type(model))
+    trace, finding = read_saved_trace(saved, source)
+    outcome = replay_trace(model, trace, finding, saved.get("request", {}).get("properties"))
+    is_from_catalogue = any(base.__module__.startswith("dscheck.models.") for base in type(model).__mro__)
+    if outcome.finding is None and is_from_catalogue and saved.get("dscheck") != version():
+        return replace(outcome, outdated=finding)
+    return outcome
 
 
 def retrace(
@@ -171,10 +168,12 @@ def retrace(
     Returns:
         The replay. Its `finding` is None if the violation does not recur.
     """
-    translate = model._behaviour.make_translator().translate_label
-    breaks = translate(breaks)
     taken = [step if isinstance(step, tuple) else (step,) for step in steps]
-    trace_steps = tuple(Step(translate(str(label)), picks=tuple(map(int, picks))) for label, *picks in taken)
+    trace_steps = tuple(Step(str(label), picks=tuple(map(int, picks))) for label, *picks in taken)
+    renames = find_renames(type(model))
+    for label in (breaks, *(step.label for step in trace_steps)):
+        if (current := rename_label(label, renames)) != label:  # else the test would pass without its steps
+            raise ModelError(f"retrace: `{label}` is now `{current}`")
     kinds = {
         declared.name: kind for kind in (*SAFETY, *LIVENESS, *LEMMAS) for declared in model.declared(kind)
     }
@@ -212,16 +211,8 @@ def replay_once(
     finding, engine_finding = violation or (None, None)
     trace = replace(build_trace(system, path, engine_finding), free=saved.free, loop=saved.loop)
     finding = finding and explain_operations(finding, trace)
-    differences, note = tuple(retraced.differences), describe_former_revision(type(system.model))
-    return Replay(
-        trace,
-        saved,
-        finding,
-        differences,
-        obstacle,
-        note,
-        had_finding=saved_finding is not None,
-    )
+    differences = tuple(retraced.differences)
+    return Replay(trace, saved, finding, differences, obstacle, had_finding=saved_finding is not None)
 
 
 class Retraced:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.errors import DscheckError
+from dscheck.common.migration import migrate_result
 from dscheck.common.stored import PROOF, RESULT, Format, StoredFileError
 
 _STEP_SHAPE: Final = {
@@ -35,26 +36,16 @@ _TRACE_SHAPE: Final = {
 SAVED_SHAPE: Final = {
     "finding?": ({"kind": str, "name": str, "arguments": {"*": str}}, None),
     "trace?": (_TRACE_SHAPE, None),
-    "model?": {"revision?": (int, None)},
-    "request?": {"properties?": ([str], None)},
-    "beyond_depth?": (dict, None),
-}
-"""The part of a saved result that a replay uses."""
-_BEYOND_DEPTH_SHAPE: Final = {"beyond_depth?": ({"finding": {"name": str}}, None)}
-_VIOLATIONS_SHAPE: Final = {
-    **_BEYOND_DEPTH_SHAPE,
-    "remainder?": (_BEYOND_DEPTH_SHAPE, None),
-    "finding?": ({"name": str}, None),
+    "model?": dict,
     "verdicts?": [{"name": str, "violation": (int, None)}],
     "violations?": [dict],
+    "remainder?": (dict, None),
+    "request?": {"properties?": ([str], None)},
 }
-_ORIGIN_SHAPE: Final = {
-    "model": {"name": str, "module": str, "file": (str, None), "params": dict, "revision?": (int, None)}
-}
+"""The part of a saved result that a replay uses."""
+_ORIGIN_SHAPE: Final = {"model": {"name": str, "module": str, "file": (str, None), "params": dict}}
 """The fields of a saved result that identify its model."""
 RESULT_SHAPE: Final = {**SAVED_SHAPE, **_ORIGIN_SHAPE}
-_RELEASED_REVISIONS: Final = {"0.1.0": 1, "0.2.0": 2}
-"""Results saved by these releases name no revision. This is the latest revision that each release had."""
 SAVE_AGAIN_HINT: Final = "save it again with `dscheck explore MODEL --json FILE`"
 
 
@@ -70,31 +61,31 @@ _SAVED: Final = _ResultOrProof(RESULT.name, RESULT.description)
 
 def read_result(file: Path) -> dict[str, Any]:
     """Read a saved result that names its model. Raises DscheckError if it is damaged."""
-    return _SAVED.read(file, RESULT_SHAPE, SAVE_AGAIN_HINT)
+    return dict(migrate_result(_SAVED.read(file, RESULT_SHAPE, SAVE_AGAIN_HINT)))
 
 
 def parse_result(text: str, name: str) -> dict[str, Any]:
     """As `read_result`, for the text of a file."""
-    return _SAVED.parse(text, name, RESULT_SHAPE, SAVE_AGAIN_HINT)
+    return dict(migrate_result(_SAVED.parse(text, name, RESULT_SHAPE, SAVE_AGAIN_HINT)))
 
 
-def read_saved_trace(
-    saved: Mapping[str, Any], source: object, translate: Callable[[Any], Any] = lambda data: data
-) -> tuple[Trace, Finding | None]:
+def migrate_saved(saved: Mapping[str, Any], source: object, model: type | None = None) -> Mapping[str, Any]:
+    """Validate a saved result, and return it in today's form, for the class of a model."""
+    _SAVED.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
+    return migrate_result(saved, model)
+
+
+def read_saved_trace(saved: Mapping[str, Any], source: object) -> tuple[Trace, Finding | None]:
     """Return the trace of a saved result, and its finding. A run of `dscheck step` need not have a finding.
-
-    A result of release 0.9.0 or earlier may instead have the trace of a violation beyond its depth.
 
     Raises DscheckError if the result is damaged or has no trace.
     """
     _SAVED.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
-    if saved.get("trace") is None and saved.get("beyond_depth"):
-        return read_saved_trace(saved["beyond_depth"], source, translate)
     if saved.get("trace") is None:
         raise DscheckError(f"there is nothing to replay: {source} has no counterexample")
     try:
-        trace = Trace.from_json(translate(saved["trace"]))
-        finding = Finding.from_json(translate(saved["finding"])) if saved.get("finding") else None
+        trace = Trace.from_json(saved["trace"])
+        finding = Finding.from_json(saved["finding"]) if saved.get("finding") else None
         _check_consistent(trace)
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise StoredFileError(f"{source} is damaged: {SAVE_AGAIN_HINT} ({error!r})") from error
@@ -103,21 +94,12 @@ def read_saved_trace(
 
 def list_saved_violations(saved: Mapping[str, Any], source: object) -> dict[str, Any]:
     """Return the results in a saved result by the name of what has failed; several after `keep_going`."""
-    _SAVED.validate(saved, source, _VIOLATIONS_SHAPE, SAVE_AGAIN_HINT)
+    _SAVED.validate(saved, source, SAVED_SHAPE, SAVE_AGAIN_HINT)
     if "verdicts" in saved:
         names = {entry["violation"]: entry["name"] for entry in saved["verdicts"]}
         numbered = enumerate(saved.get("violations", ()))
-        violations = {names[index]: violation for index, violation in numbered if index in names}
-    else:
-        violations = {saved["finding"]["name"]: saved} if saved.get("finding") else {}
-    if deeper := (saved.get("remainder") or saved).get("beyond_depth"):
-        violations[deeper["finding"]["name"]] = deeper
-    return violations
-
-
-def read_saved_revision(saved: Mapping[str, Any]) -> int | None:
-    revision: int | None = saved.get("model", {}).get("revision")
-    return revision or _RELEASED_REVISIONS.get(str(saved.get("dscheck")))
+        return {names[index]: violation for index, violation in numbered if index in names}
+    return {saved["finding"]["name"]: saved} if saved.get("finding") else {}
 
 
 def _check_consistent(trace: Trace) -> None:

@@ -27,7 +27,6 @@ from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
     model_arguments,
-    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.options.programs import access_options
@@ -182,7 +181,7 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
     with located_errors(model):
         result = run_precisely(check, model(**params))
     words = (quote_word(redact(word, [word])) for word in ctx.meta[_WORDS])
-    result = replace(name_as_typed(ctx, result), repeat=f"dscheck conform {' '.join(words)}")
+    result = replace(result, repeat=f"dscheck conform {' '.join(words)}")
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)

@@ -28,7 +28,6 @@ from dscheck.cli.options.models import (
     get_model,
     model_arguments,
     model_request_options,
-    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -104,7 +103,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
         # The search creates the model itself, so that the limits cover its set-up. The public signature of
         # `search` omits this type, hence `Any`.
         deferred: Any = DeferredModel(model, params)
-        result = name_as_typed(ctx, search(deferred, progress=on_progress, **options))
+        result = search(deferred, progress=on_progress, **options)
     if is_resumed(ctx):
         result = _with_full_paths(result)
     use_stderr = _outputs.uses_stdout(output_files)

@@ -18,7 +18,6 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
-    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -92,7 +91,7 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
         result = follow_model(
             instance, *logs, keep_run="itf" in output_files, progress=on_progress, **options
         )
-    result = name_as_typed(ctx, replace(result, seconds=setup_seconds + result.seconds))
+    result = replace(result, seconds=setup_seconds + result.seconds)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     if logs and result.verdict is Verdict.VIOLATED and not output_files:
         states = "" if result.runs else ", or --until LINE to see the model's state at an earlier line"

@@ -8,7 +8,6 @@ from typing import Any
 
 import click
 
-from dscheck._compat.translation import translate_words
 from dscheck.checker.mutation.mutate import MutationRequest
 from dscheck.checker.mutation.mutate import mutate as mutate_model
 from dscheck.cli.commands.explore import usage_errors
@@ -21,7 +20,6 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
-    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.options.sections import option
@@ -71,14 +69,11 @@ def mutate(
     options["properties"] = resolve_properties(model, options["properties"])
     output_files = _outputs.pop_files(options)
     warn_if_too_large("mutate", model, params, options)
-    # A class or method of the catalogue may have been renamed. So each text also matches with its former
-    # names replaced.
-    only += tuple(translate_words(model, text) for text in only)
     select = (lambda mutation: any(text in mutation.key for text in only)) if only else None
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, dict(options))
         report = mutate_model(instance, select=select, progress=on_progress, **options)
-    report = name_as_typed(ctx, replace(report, seconds=setup_seconds + report.seconds))
+    report = replace(report, seconds=setup_seconds + report.seconds)
     show(report.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(report, output_files)
     ctx.exit(report.exit_code)

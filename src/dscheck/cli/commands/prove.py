@@ -21,7 +21,6 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
-    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -65,7 +64,7 @@ def prove(ctx: click.Context, /, progress: bool | None, verbose: bool, **options
     with located_errors(model), progress_line(progress, _format_proof_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, options)
         proof = prove_model(instance, fixed=fixed, progress=on_progress, **options)
-    proof = name_as_typed(ctx, replace(proof, seconds=setup_seconds + proof.seconds))
+    proof = replace(proof, seconds=setup_seconds + proof.seconds)
     show(proof.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(proof, output_files)
     ctx.exit(proof.exit_code)

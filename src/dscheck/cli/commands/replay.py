@@ -34,7 +34,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation import printing, revisions
+    from dscheck.checker.notation import printing
     from dscheck.checker.notation.model import Model
     from dscheck.checker.traces import debugger, regression, saved_results
     from dscheck.checker.traces import replay as replays
@@ -43,7 +43,6 @@ if TYPE_CHECKING:
     from dscheck.cli.output import trace_pager
     from dscheck.harness import plan, relocation
 else:  # a counterexample needs only the model checker, and a run only the harness
-    revisions = LazyModule("dscheck.checker.notation.revisions")
     printing = LazyModule("dscheck.checker.notation.printing")
     debugger = LazyModule("dscheck.checker.traces.debugger")
     regression = LazyModule("dscheck.checker.traces.regression")
@@ -103,8 +102,6 @@ def replay(
 ) -> None:
     """Replay a counterexample saved by `dscheck explore --json FILE` against the current model.
 
-    If the catalogue's model has been corrected since FILE was saved, its revision of that time is used.
-
     FILE can also be a folder that `dscheck simulate` saved. Its plan is run with the command that is stored
     there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`. The folder of a
     real run is recorded again with the same faults, as by `dscheck record SYSTEM --plan FILE`.
@@ -144,6 +141,7 @@ def replay(
     saved = read_violation(file, violation)
     origin = saved["model"]
     model_class = _load_class(model, origin["name"]) if model else loading.load_saved_model(file, origin)
+    saved = dict(saved_results.migrate_saved(saved, file, model_class))
     output_files = _outputs.pop_files(options, inputs=[file])
     with located_errors(model_class), printing.capturing_prints():
         instance = model_class(**origin["params"])
@@ -155,18 +153,16 @@ def replay(
     except OptionError as error:
         raise click.UsageError(str(error)) from None
     _outputs.write(outcome, output_files)
-    # The test must name the revision of a catalogue model that has been corrected since.
     if as_test:
-        revision = revisions.find_needed_revision(type(instance), saved_results.read_saved_revision(saved))
-        _print_test(saved, outcome, revision)
+        _print_test(saved, outcome)
         return
     if step:
         trace_pager.step_through(outcome)
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     if debug:
-        revised, trace, finding, _ = replays.prepare_replay(saved, instance, file)
-        debugger.debug_step(revised, trace, finding, debug)
+        trace, finding = saved_results.read_saved_trace(saved, file)
+        debugger.debug_step(instance, trace, finding, debug)
     ctx.exit(outcome.verdict.exit_code)
 
 
@@ -257,13 +253,11 @@ def _replay_simulation(
     return result.exit_code
 
 
-def _print_test(saved: dict[str, Any], outcome: replays.Replay, revision: int | None) -> None:
+def _print_test(saved: dict[str, Any], outcome: replays.Replay) -> None:
     if outcome.finding is None:
         raise DscheckError(f"there is nothing to test: {outcome.sentence()}")
     sentence = str(saved.get("sentence"))
-    write_text(
-        STDOUT, regression.generate_test(saved["model"], sentence, outcome.finding, outcome.trace, revision)
-    )
+    write_text(STDOUT, regression.generate_test(saved["model"], sentence, outcome.finding, outcome.trace))
 
 
 def _load_class(reference: str, name: str) -> type[Model]:

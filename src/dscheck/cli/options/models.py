@@ -15,7 +15,6 @@ from typing import Any, Final
 
 import click
 
-from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param, list_choices, reject_misspelt
 from dscheck.checker.notation.printing import capturing_prints
@@ -192,11 +191,6 @@ def get_model(ctx: click.Context) -> type[Model]:
     if model is None:  # the argument looks like an option
         raise click.BadParameter(f"{ctx.params['model']!r} is not a model name", param_hint="MODEL")
     return model
-
-
-def name_as_typed[Outcome](ctx: click.Context, outcome: Outcome) -> Outcome:
-    """If the user typed an earlier release's name of the model or mutant, put that name into the result."""
-    return report_as_selected(outcome, get_model(ctx), ctx.params["mutant"] or ctx.params["model"])
 
 
 def pop_model_params(options: dict[str, Any]) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
+from dscheck.checker.notation.lost_marks import find_renamed_methods
 from dscheck.checker.notation.properties import LIVENESS
 from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import join_first, plural
@@ -67,6 +68,7 @@ def account_for_cover(walker: ModelWalker, cover: Cover) -> Account:
     return Account(
         left_out=(*omissions, *_find_unused_parts(walker)),
         assumptions=() if depth is None else (f"runs of at most {plural(depth, 'step')}",),
+        untested=tuple(find_renamed_methods(walker.model)),
         declared=walker.model.accepted_doubts,
     )
 

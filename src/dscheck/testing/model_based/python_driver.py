@@ -19,7 +19,6 @@ from inspect import Parameter, getattr_static, isawaitable, iscoroutinefunction
 from traceback import format_exception_only
 from typing import Any, Final
 
-from dscheck._compat.translation import map_method_names
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.marks import Declared
@@ -54,29 +53,10 @@ class PythonDriver(Driver):
         # No faults at first. Below, those for which the adapter has a method, such as `crash`, are added.
         self.walker = ModelWalker(model, ())
         with self.open_run(self.walker.initial[0]):  # an adapter is needed to see which methods it has
-            self._former_names = {
-                current: former
-                for former, current in map_method_names(type(model)).items()
-                if self._prefers_former_name(former, current)
-            }
-            """The renamed steps of a catalogue model that the adapter has under their former names."""
             self._validate(model)
             self.guards = [guard for guard, method in _ALLOWS.items() if guard and self._has_hook(method)]
             if faults := [fault for fault in FAULTS if hasattr(self._adapter, fault)]:
                 self.walker = ModelWalker(model, faults)
-
-    def _prefers_former_name(self, former: str, current: str) -> bool:
-        """Return whether to call a renamed step by its former name.
-
-        A method that the adapter defines comes before one that its `__getattr__` supplies.
-        """
-        adapter = self._adapter._wrapped
-        if getattr_static(adapter, current, None) and not getattr_static(adapter, former, None):
-            return False
-        return callable(getattr(adapter, former, None))
-
-    def _name_in_adapter(self, step: str) -> str:
-        return self._former_names.get(step, step)
 
     def _has_hook(self, name: str) -> bool:
         """Return whether the adapter has this `allows` method.
@@ -97,7 +77,7 @@ class PythonDriver(Driver):
         missing = [
             declared
             for declared in (*model.declared("action"), *model.declared("receive"))
-            if not callable(getattr(self._adapter, self._name_in_adapter(declared.name), None))
+            if not callable(getattr(self._adapter, declared.name, None))
         ]
         if missing:
             first, *others = dict.fromkeys(map(_format_definition, missing))
@@ -128,7 +108,7 @@ class PythonDriver(Driver):
 
     def step(self, call: Call) -> None:
         try:
-            getattr(self._adapter, self._name_in_adapter(call.name))(*call.plain_args)
+            getattr(self._adapter, call.name)(*call.plain_args)
         except DriverError:
             raise
         except (Exception, SystemExit) as raised:
@@ -148,7 +128,7 @@ class PythonDriver(Driver):
         args = call.plain_args  # the arguments, and then the values of `choose`
         if call.guard != "choice":
             args = args[: len(call.args)]
-        answer = method(self._name_in_adapter(call.name), *args)
+        answer = method(call.name, *args)
         return None if answer is None else bool(answer)
 
     def matches(self, expected: Any, actual: Any) -> bool:

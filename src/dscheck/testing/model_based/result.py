@@ -6,14 +6,12 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.model import Model
-from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account
-from dscheck.common.outcome import Outcome
+from dscheck.common.outcome import Outcome, to_plain_json
 from dscheck.common.report.html import render_block
 from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.stored import CONFORMANCE
@@ -33,9 +31,6 @@ class Conformance(Outcome):
     headline: str
     model: str
     params: Mapping[str, Any]
-    former_names: dict[str, str] = field(default_factory=dict)
-    """The names that the model and its members had in release 0.2.0, by their current names. The JSON
-    lists them for programs that know the old names."""
     trace: Trace | None = None
     reasons: tuple[str, ...] = ()
     """What went wrong at the end of the trace, or of the test. Indented lines quote standard error."""
@@ -65,13 +60,13 @@ class Conformance(Outcome):
         data = {
             **CONFORMANCE.header(self.verdict, self.list_notices()),
             "sentence": self.headline,
-            "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
+            "model": {"name": self.model, "params": dict(self.params)},
             "reasons": list(self.reasons),
             "trace": self.trace and self.trace.to_json(),
             "covered": [asdict(share) for share in self.shares],
             "account": self.account.to_json(),
         }
-        return to_plain_json(data, self.former_names)
+        return to_plain_json(data)
 
     def to_html(self) -> str:
         return render_trace_page(self.report(), self.trace)
@@ -83,6 +78,5 @@ def build_result(model: Model, verdict: Verdict, headline: str, **fields: Any) -
         headline=headline,
         model=type(model).__name__,
         params=model.params,
-        former_names=find_former_names(type(model)),
         **fields,
     )

@@ -17,11 +17,10 @@ from dataclasses import fields, replace
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.lost_marks import find_renamed_methods
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.properties import LIVENESS, SAFETY
-from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.variables import variables_of
-from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
 from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
@@ -78,7 +77,6 @@ def build_account(attempt: Attempt) -> Account:
         *_list_unused_fields(attempt),
         *_list_omitted_entries(attempt),
         *list_uncovered(measure_coverage(attempt)),
-        *find_revision_omissions(attempt.model),  # the properties that only a newer revision of it has
     ]
     checked = [Exercise("event", attempt.furthest)]
     if request.properties:
@@ -88,7 +86,7 @@ def build_account(attempt: Attempt) -> Account:
         left_out=tuple(omission for omission in omissions if omission.count),
         exercised=tuple(checked) if attempt.furthest else (),
         assumptions=tuple(_list_assumptions(attempt, goal)),
-        untested=tuple(_list_doubts(attempt, goal)),
+        untested=(*_list_doubts(attempt, goal), *find_renamed_methods(attempt.model)),
         accepted=request.accept,
         declared=attempt.model.accepted_doubts,
         allow_vacuous=request.allow_vacuous,
@@ -169,8 +167,6 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         assigned.setdefault(where, []).append(name)
     if trusted := [f"{', '.join(assigned[where])} (until {where})" for where in sorted(assigned)]:
         yield f"values taken from the log: {', '.join(trusted)}"
-    if note := describe_former_revision(type(attempt.model)):
-        yield note
     yield from attempt.model.layout.type_substitutes.list_assumptions()
     if request.hidden:
         yield describe_hidden(attempt)

@@ -20,9 +20,7 @@ from itertools import islice
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.model import with_revision
 from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
-from dscheck.checker.notation.revisions import list_missing_properties
 from dscheck.checker.rules.audits.shared_containers import find_sharing_precision
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.common.account import Account, Doubt, Guess
@@ -63,9 +61,8 @@ _ROTATION: Final = re.compile(r"(?<=\.)(\w++)(?:\.[0-9]++)?(?:\.gz)?$")
 def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
     """Follow the logs. Raises DscheckError.
 
-    A record may need other parameters, or an earlier revision of a catalogue model. Reading it raises
-    `Restart`, and the logs are followed again from their first line. The report lists the changed parameters
-    as guesses.
+    A record may need other parameters. Reading it raises `Restart`, and the logs are followed again from
+    their first line. The report lists the changed parameters as guesses.
     """
     original, tried, scans_first = model.params, [model.params], False
     while True:
@@ -79,9 +76,6 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             continue
         except Restart as restart:
             try:
-                if restart.revision is not None:
-                    model, request = _use_revision(model, request, restart.revision)
-                    continue
                 model = type(model)(**{**model.params, **restart.params})
                 if model.params in tried or len(tried) > _MAX_RESTARTS:
                     raise LogError(f"the log asks for {quote(restart.params)}, but earlier for other values")
@@ -97,12 +91,6 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             Guess(name, str(value)) for name, value in model.params.items() if value != original[name]
         )
         return replace(result, account=Account(guesses=guesses) + result.account, seconds=budget.elapsed())
-
-
-def _use_revision(model: Model, request: Request, revision: int) -> tuple[Model, Request]:
-    former = with_revision(model, revision)
-    missing = list_missing_properties(type(former))
-    return former, replace(request, properties=[name for name in request.properties if name not in missing])
 
 
 def _scan(attempt: Attempt) -> None:

@@ -194,7 +194,7 @@ class DefaultMapping:
                 self.unused[field] = f"it names a node, but the step's parameters are {', '.join(parameters)}"
 
     def _names_a_step(self, text: str) -> bool:
-        return self._steps.translator.translate_label(get_step_name(text)) in self._steps.names
+        return get_step_name(text) in self._steps.names
 
     def _find_misspelling(self, field: str, value: Any, parameters: Sequence[str]) -> str:
         """Return a text such as "it looks like term" if a field resembles a known name; else ""."""
@@ -206,7 +206,7 @@ class DefaultMapping:
     def _pop_action(self, rest: dict[str, Any]) -> str | None:
         keys = [key for key in _ACTION_KEYS if isinstance(rest.get(key), str)]
         for key in keys:
-            action = self._steps.translator.translate_label(str(rest[key]))
+            action = str(rest[key])
             if get_step_name(action) in self._steps.names:
                 del rest[key]
                 return action
@@ -221,7 +221,7 @@ class DefaultMapping:
     def _find_action_in_prefix(self, record: Mapping[str, Any]) -> str | None:
         """Return the word before a JSON object if it is a step, as in `INFO enter {"client": "c1"}`."""
         words = record.extras.get("prefix", "").split() if type(record) is LineRecord else ()
-        name = self._steps.translator.translate_label(words[-1].rstrip(":")) if words else None
+        name = words[-1].rstrip(":") if words else None
         return name if name in self._steps.names else None
 
     def _pop_parts(self, rest: dict[str, Any]) -> Iterator[tuple[str, Any]]:

@@ -22,7 +22,6 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.revisions import find_needed_revision
 from dscheck.common.annotations import read_signature
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
@@ -68,14 +67,14 @@ class Event(NamedTuple):
 
 
 class Restart(Exception):  # noqa: N818 - it is control flow
-    """The log needs a model with other parameters, or a saved trace needs a former revision of it.
+    """The log needs a model with other parameters.
 
     The caller creates that model, and follows the log again from its first line.
     """
 
-    def __init__(self, params: dict[str, Any], where: Location, revision: int | None = None) -> None:
+    def __init__(self, params: dict[str, Any], where: Location) -> None:
         super().__init__()
-        self.params, self.where, self.revision = params, where, revision
+        self.params, self.where = params, where
 
 
 def find_mapping(model: type[Model]) -> Callable[..., Any] | None:
@@ -248,11 +247,8 @@ class EventReader:
 
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
         result: Any
-        # A saved trace may be of an earlier revision of a catalogue model. An ITF trace that dscheck wrote
-        # has the model's own names, so the user's mapping is not applied.
+        # An ITF trace that dscheck wrote has the model's own names, so the user's mapping is not applied.
         if type(record) is TraceRecord:
-            if revision := find_needed_revision(type(self._model), record.revision):
-                raise Restart({}, where, revision)
             result = read_trace_record(self._model, self._interpreter, record)
         elif type(record) is ItfState and (record.is_own or self._request.mapping is None):
             result = self._map_itf(record)
@@ -290,7 +286,6 @@ class EventReader:
         if reading.action is not None:
             if not isinstance(reading.action, str):
                 reading.action = getattr(reading.action, "__name__", str(reading.action))
-            reading.action = self._interpreter.steps.translator.translate_label(reading.action)
             self.steps_named[get_step_name(reading.action)] += 1
         elif reading.receives is not None:
             self.steps_named["receive"] += 1

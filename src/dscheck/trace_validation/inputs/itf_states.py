@@ -272,8 +272,7 @@ class ItfMapping:
         `choice2`, ... are the results of `choose`, and the parameter for a message has the message that was
         received. Any other pick becomes a field such as "pick x", which the default mapping lists as unused.
         """
-        # A step of a catalogue model may have had another name in an earlier release.
-        written = self._steps.translator.translate_label(state[ACTION].rpartition("::")[2])
+        written = state[ACTION].rpartition("::")[2]
         name = _find_name(written, self._steps.names) or state[ACTION]
         # `follow` writes a step "assign" where a mapping has set variables from a log. The model lacks it.
         if state.is_own and name == "assign" and name not in self._steps.names:

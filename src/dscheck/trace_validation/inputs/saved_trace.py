@@ -11,11 +11,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.saved_results import read_saved_revision, read_saved_trace
+from dscheck.checker.traces.saved_results import migrate_saved, read_saved_trace
 from dscheck.checker.traces.trace import Step, Trace
+from dscheck.common.migration import find_renames, rename_classes, rename_label
+from dscheck.common.version import version
 from dscheck.trace_validation.readings import LogError, Start
 from dscheck.trace_validation.semantics.candidates import SavedStep
 from dscheck.trace_validation.semantics.interpreter import Interpreter
@@ -35,15 +38,15 @@ class TraceRecord(NamedTuple):
     variables: Mapping[str, str]
     in_flight: frozenset[str]
     params: Mapping[str, Any]
-    revision: int | None = None
-    """If the model is one of dscheck's catalogue, its numbered version when the trace was saved."""
+    release: object = version()
+    """The version of dscheck that saved the trace."""
 
 
 def list_saved_records(saved: Mapping[str, Any], source: str) -> Iterator[tuple[int, TraceRecord]]:
-    trace, _ = read_saved_trace(saved, source)
-    params, revision = saved.get("model", {}).get("params"), read_saved_revision(saved)
+    trace, _ = read_saved_trace(migrate_saved(saved, source), source)
+    params = saved.get("model", {}).get("params")
     records = list_trace_records(trace, params if isinstance(params, dict) else {})
-    return enumerate(record._replace(revision=revision) for record in records)
+    return enumerate(record._replace(release=saved.get("dscheck")) for record in records)
 
 
 def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[TraceRecord]:
@@ -66,8 +69,8 @@ def read_trace_record(model: Model, interpreter: Interpreter, record: TraceRecor
     params = {name: value for name, value in record.params.items() if name in model.params}
     if params.items() - model.params.items():
         return Start(**params)
-    # A class of the model may have been renamed since the trace was saved.
-    translate = interpreter.steps.translator.translate_value
+    renames = find_renames(type(model), record.release)  # those of the catalogue model that it extends
+    translate = partial(rename_classes, renames=renames)
     # A path such as `s1.term` names a node's variable, and one such as `votes[s1]` a variable of the model.
     # The second kind gets the prefix `self.`, so that it is not mistaken for a node's variable of that name.
     facts: dict[str, Any] = {
@@ -78,7 +81,11 @@ def read_trace_record(model: Model, interpreter: Interpreter, record: TraceRecor
     facts["in_flight"] = frozenset(map(translate, record.in_flight))
     if record.step is None:
         return SavedStep(after=facts)
-    return SavedStep(record.step.label, choices=tuple(map(translate, record.step.chosen)), after=facts)
+    return SavedStep(
+        rename_label(record.step.label, renames),
+        choices=tuple(map(translate, record.step.chosen)),
+        after=facts,
+    )
 
 
 def _exists(variables: Variables, path: str) -> bool:

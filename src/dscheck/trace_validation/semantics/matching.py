@@ -30,7 +30,6 @@ from decimal import Decimal
 from enum import Enum
 from typing import Any, Final
 
-from dscheck._compat.catalogue import list_class_names
 from dscheck._engine import Packed
 from dscheck.checker.notation.codec import pack, unpack
 from dscheck.checker.notation.nodes import Node
@@ -112,10 +111,6 @@ def _matches_text(actual: Any, text: str) -> bool:
         return bool(actual == (float(text) if type(actual) is float else Decimal(text)))
     if actual is None or type(actual) is bool:
         return text.lower() in (str(actual).lower(), json.dumps(actual))
-    name, parenthesis, fields = text.partition("(")
-    # A stored trace may print a message under the name that its class had in an earlier release.
-    if parenthesis and name in list_class_names(type(actual)):
-        text = f"{type(actual).__name__}({fields}"
     shown = format_value(actual)
     return text == shown or ("{" in shown and sort_entries(text) == sort_entries(shown))
 
@@ -200,7 +195,7 @@ def find_difference(record: Any, pattern: Mapping[str, Any]) -> str | None:
     The field "type" names the class of the record, unless the record has a field of that name itself.
     """
     names_class = "type" in pattern and not hasattr(record, "type")
-    if names_class and pattern["type"] not in (type(record), *list_class_names(type(record))):
+    if names_class and pattern["type"] not in (type(record), type(record).__name__):
         return "type"
     for name, logged in pattern.items():
         if getattr(record, name, MISSING) is logged or (names_class and name == "type"):

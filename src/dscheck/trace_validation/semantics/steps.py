@@ -21,7 +21,6 @@ from itertools import product
 from math import prod
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck._compat.catalogue import list_class_names
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.steps import merge_actions
@@ -153,8 +152,6 @@ class Steps:
     def __init__(self, context: Context, variables: Variables) -> None:
         self._model, self._network, self._variables = context.model, context.network, variables
         self.names = list_step_names(self._model)
-        self.translator = self._model._behaviour.make_translator()
-        """Replaces the names that a catalogue model had in earlier releases by the current ones."""
         self.handlers = {method.name: method for method in self._model.declared("receive")}
         self.fixed = dict(self._list_families())
         # A handler's parameters are `self`, the node and the message, of which only the node is an argument.
@@ -336,9 +333,7 @@ class Steps:
         names = {cls: {field.name for field in fields(cls)} for cls in classes}
         if "type" in pattern:
             classes = [
-                cls
-                for cls in classes
-                if pattern["type"] in (cls, *list_class_names(cls)) or "type" in names[cls]
+                cls for cls in classes if pattern["type"] in (cls, cls.__name__) or "type" in names[cls]
             ]
             if not classes:
                 known = [cls.__name__ for cls in self.message_classes]

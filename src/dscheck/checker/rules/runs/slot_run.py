@@ -25,7 +25,6 @@ from dscheck.checker.rules.slot import NOT_VIEWED, Function, Observation, Observ
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
-    from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.slot_table import Slots
 
 
@@ -203,9 +202,6 @@ class SlotRun(Run):
 
     def touched(self) -> list[Place]:
         return [*self._written, *self._pending]
-
-    def has_changed(self, owner: Node, name: str) -> bool:
-        return any(place.owner is owner and place.name == name for place in self.touched())
 
     def preload(self, results: Iterable[tuple[int, int]]) -> None:
         """Supply (number of an observation, result) pairs, which do not become part of `path`.

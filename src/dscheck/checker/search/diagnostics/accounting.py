@@ -7,23 +7,16 @@ other properties as left out. The doubts come from reports/caveats.py, lint/ and
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, PROPERTIES
-from dscheck.checker.notation.revisions import (
-    describe_former_revision,
-    find_original,
-    find_revision,
-    list_missing_properties,
-)
 from dscheck.checker.notation.usage import describe_simplifications
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
 from dscheck.checker.rules.instances import UNFAIR
 from dscheck.checker.search.lint.service_uses import review_service_uses
 from dscheck.checker.search.reports.caveats import find_coverage_doubts
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.formatting import join_first, join_with_and
 from dscheck.common.option_names import format_option
 
@@ -50,29 +43,18 @@ def build_account(system: System, result: Result) -> Account:
         strict=request.strict and result.finding is None,
     )
     of_model = describe_model(model) + Account(assumptions=tuple(_describe_missing_faults(model)))
-    if result.finding is not None:
-        of_model = replace(of_model, untested=())
     coverage = Account(untested=tuple(find_coverage_doubts(result)))
     return of_search + of_model + result.audit_account + result.lint_account + coverage
 
 
 def describe_model(model: Model) -> Account:
-    """Return what every check of a model assumes and leaves out, and the doubts that the model accepts."""
-    revision = describe_former_revision(type(model))
-    # The user has not chosen the former revision if the class has fallen back to it.
-    is_fallback = find_original(type(model)) is not type(model)
+    """Return what every check of a model assumes, and the doubts that the model accepts."""
     assumptions = (
         *describe_zero_budgets(model),
         *describe_simplifications(model).assumptions,
         *review_service_uses(model).assumptions,
-        *([revision] if revision and not is_fallback else []),
     )
-    return Account(
-        left_out=tuple(find_revision_omissions(model)),
-        assumptions=assumptions,
-        untested=(Doubt(revision, name="former-revision"),) if revision and is_fallback else (),
-        declared=model.accepted_doubts,
-    )
+    return Account(assumptions=assumptions, declared=model.accepted_doubts)
 
 
 def _list_assumptions(model: Model, result: Result) -> Iterator[str]:
@@ -109,14 +91,6 @@ def describe_zero_budgets(model: Model) -> Iterator[str]:
     layout = model.layout
     if names := [place.name for fault, place in layout.budgets.items() if not layout.can_happen(fault)]:
         yield join_with_and(f"no {name}" for name in names)
-
-
-def find_revision_omissions(model: Model) -> Iterator[Omission]:
-    if names := list_missing_properties(type(model)):
-        reason = f"newer than revision {find_revision(type(model))} of the model"
-        yield Omission(
-            ", ".join(names), len(names), reason, "check the latest revision", name="newer-properties"
-        )
 
 
 def _list_durable(model: Model) -> tuple[str, ...]:

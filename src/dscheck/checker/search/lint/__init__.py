@@ -8,7 +8,7 @@
     budgets.py        a budget of faults that no step uses
     comparisons.py    role == "laeder"
     truth.py          require(self.is_ready), without the call
-    unused.py         self.count + 1 as a statement; a method that lacks its @action
+    unused.py         self.count + 1 as a statement; a method that lacks its @action, or overrides nothing
     service_uses.py   self.db.rows(...) in a process; a consumer that skips all records
     service_references.py   finds the services that an expression stands for
     sleeps.py         time.sleep(1) for a pause of a process

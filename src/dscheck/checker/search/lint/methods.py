@@ -24,8 +24,8 @@ from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_index.libraries import find_module, find_package
 from dscheck.checker.notation.constants import VariableOwner
+from dscheck.checker.notation.members import is_user_class
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.revisions import is_user_class
 from dscheck.checker.notation.source import format_line, list_functions, read_model_file
 from dscheck.checker.search.lint.finite_types import (
     evaluate,

@@ -12,9 +12,8 @@ from contextvars import ContextVar
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from dscheck.checker.notation.lost_marks import find_displaced_marks, find_lost_marks
+from dscheck.checker.notation.lost_marks import find_displaced_marks, find_lost_marks, find_renamed_methods
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.namesakes import describe_namesakes
 from dscheck.checker.notation.properties import SELECTABLE
 from dscheck.checker.notation.usage import describe_simplifications
 from dscheck.checker.notation.variables import variables_of
@@ -57,7 +56,6 @@ def find_mistakes(
     """
     if are_mistakes_skipped.get():
         return
-    yield from describe_namesakes(type(system.model))  # methods that may override by accident
     excluded = find_excluded_values(system, store, stored)
     yield from excluded.values()
     if is_finished and store is not None:
@@ -75,6 +73,7 @@ def find_mistakes_in_source(
     model, *node_classes = list_classes(system.model)
     for lost in chain(find_lost_marks(model, Model), *map(find_displaced_marks, node_classes)):
         yield Doubt(lost.message, name=name_doubt("lost-decorator", lost.name))
+    yield from find_renamed_methods(system.model)
     methods = list_methods(system.model)
     comparisons = Comparisons(system, misannotated, is_complete=is_complete)
     checked = _select(methods, selected)

@@ -6,6 +6,7 @@ Vote(term=s.term)            the message is not sent
 term = m.term                instead of s.term = ...
 order.save                   the method is not called
 def timeout(self): ...       @action is missing
+def may_vot(self): ...       in a subclass, instead of the override `may_vote`
 """
 
 from __future__ import annotations
@@ -18,17 +19,24 @@ from typing import Final
 from dscheck.checker.notation.constants import VariableOwner
 from dscheck.checker.notation.formula_building import is_formula
 from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.source import read_model_file
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.lint.methods import Method, list_classes, quote
 from dscheck.checker.search.lint.targets import are_functions, guess_targets
 from dscheck.checker.search.lint.truth import is_boolean
 from dscheck.common.account import Doubt
+from dscheck.common.migration import describe_rename
 
 _PURE_METHODS: Final = ("union", "intersection", "difference", "symmetric_difference", "_replace")
 """Methods of sets and named tuples that return a new value, and change nothing."""
 _REFLECTION: Final = frozenset(("getattr", "methodcaller", "attrgetter"))
 """With one of these, a model may call any method by a computed name."""
+_PLAIN_DECORATORS: Final = frozenset(
+    ("override", "final", "property", "cached_property", "staticmethod", "classmethod", "cache", "lru_cache")
+)
+"""Any other decorator may register a method, to call it later."""
 
 
 def check_statements(method: Method, methods: Sequence[Method]) -> Iterator[Doubt]:
@@ -87,7 +95,7 @@ def _is_probe(method: Method, value: ast.expr) -> bool:
 
 
 def check_unused_methods(methods: Sequence[Method]) -> Iterator[Doubt]:
-    """Yield a doubt for each unused method that looks like a step, a property or an override."""
+    """Yield a doubt for each unused method that is in a subclass, or looks like a step or property."""
     methods = [method for method in methods if issubclass(method.cls, VariableOwner)]
     files = {method.function.__code__.co_filename for method in methods}
     if methods:  # an application's coroutine may get the model, and call its methods
@@ -98,18 +106,32 @@ def check_unused_methods(methods: Sequence[Method]) -> Iterator[Doubt]:
     if any(isinstance(node, ast.Name) and node.id in _REFLECTION for node in nodes):
         return
     for method in methods:
-        name = method.node.name
-        if method.kind or name in used or name.startswith("_") or method.node.decorator_list:
+        name, bases = method.node.name, [base for base in method.cls.__mro__ if base is not method.owner]
+        # An override may be called by a base class, from another file. A former name has its own doubt.
+        if method.kind or name in used or any(name in vars(base) for base in bases):
             continue
-        inherited = {
-            other
-            for base in method.cls.__mro__
-            for other, member in vars(base).items()
-            if base is not method.owner and isfunction(member)
-        }
-        # An override may be called by a base class, from another file.
-        if name not in inherited and (advice := _advise_on_unused(method, inherited)):
-            yield method.doubt("unused-method", method.node, f"it is neither marked nor called; {advice}")
+        if describe_rename(method.cls, name):
+            continue
+        inherited = {other for base in bases for other, member in vars(base).items() if isfunction(member)}
+        if _may_be_meant_as_override(method):
+            fix = _advise_on_unused(method, inherited) or "it overrides nothing, so rename or remove it"
+        elif name.startswith("_") or method.node.decorator_list:
+            continue
+        else:
+            fix = _advise_on_unused(method, inherited)
+        if fix:
+            yield method.doubt("unused-method", method.node, f"it is neither marked nor called; {fix}")
+
+
+def _may_be_meant_as_override(method: Method) -> bool:
+    """Return whether a method's class extends a model or a kind of node, and only its name can call it."""
+    order, name = method.cls.__mro__, method.node.name
+    later = order[order.index(method.owner) + 1 :] if method.owner in order else ()
+    extends = any(issubclass(base, Model | Node) and base not in (Model, Node) for base in later)
+    is_hook = name.startswith("_") and name.endswith("_")  # such as `__str__` or `_repr_html_`
+    decorators = {ast.unparse(one).partition("(")[0].rpartition(".")[2] for one in method.node.decorator_list}
+    is_own_name = name in vars(method.owner)  # and not `alias = function`
+    return extends and is_own_name and not is_hook and decorators <= _PLAIN_DECORATORS
 
 
 def _advise_on_unused(method: Method, inherited: Collection[str]) -> str:

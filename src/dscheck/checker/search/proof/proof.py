@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from dataclasses import asdict, astuple, dataclass, replace
 from typing import Annotated, Any, Final
 
-from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof import inference_report
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
@@ -22,6 +21,7 @@ from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.option_names import format_option
 from dscheck.common.options import Option, require_positive
+from dscheck.common.outcome import to_plain_json
 from dscheck.common.report.tree import Block, Fact, Figure, Paragraph, Preformatted
 from dscheck.common.shared_options import ACCEPT, ALLOW_VACUOUS, MEMORY, PROPERTIES, STRICT, TIME
 from dscheck.common.stored import PROOF
@@ -261,7 +261,7 @@ class Proof(ModelOutcome):
                 "audited": self.audited,
             },
         }
-        return to_plain_json(data, self.origin.former_names)
+        return to_plain_json(data)
 
 
 def _format_headline(proof: Proof) -> str:

@@ -14,7 +14,6 @@ from functools import partial
 from math import isinf
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import Precision, with_precision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES
@@ -37,7 +36,7 @@ from dscheck.checker.search.proof.proof import DEFAULT_SEARCH_STATES, Cti, Proof
 from dscheck.checker.search.proof.solving import ProofAborted
 from dscheck.checker.search.proof.trace import build_cti_finding, build_cti_trace, list_in_flight
 from dscheck.checker.search.reports.headline import explain_undecided
-from dscheck.checker.search.request import model_parameters_first, resolve_model
+from dscheck.checker.search.request import collect_names, model_parameters_first, resolve_model
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
 from dscheck.common.account import Account, Doubt, Exercise, Omission, parse_accepted
@@ -167,7 +166,7 @@ class _Prover:
         self._last_report_seconds = float("-inf")
         self._model, self._request, self._progress = model, request, progress
         self._budget = budget
-        self._properties = _select_properties(model, translate_names(type(model), request.properties))
+        self._properties = _select_properties(model, collect_names(request.properties))
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped_lemmas: list[str] = []
         self._others = [] if request.properties is not None else _list_unproved(model, self._properties)

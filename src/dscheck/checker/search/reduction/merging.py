@@ -3,7 +3,7 @@
 With `merge_steps="auto"`, a model with remote calls starts unmerged, and starts again after
 `AUTO_THRESHOLD_STATES` states, if a sample of them has local steps. So a small search has the counts of all
 its states, and a shortest trace. A search with a checkpoint does not start again, since that would discard
-what an earlier release has stored.
+what it has stored.
 """
 
 from __future__ import annotations

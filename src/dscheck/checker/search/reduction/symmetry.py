@@ -24,7 +24,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Report
-from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.marks import Declared
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
@@ -153,7 +152,7 @@ class SymmetryReduction:
         """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
         try:
             yield
-        except NotSymmetric, HiddenState, NeedsPrecision, CopyMismatch, CheckpointError, ClusterError:
+        except NotSymmetric, HiddenState, NeedsPrecision, CheckpointError, ClusterError:
             raise
         except Exception as error:
             if not self.classes:

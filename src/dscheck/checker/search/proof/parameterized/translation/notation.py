@@ -15,7 +15,6 @@ from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.quantifiers import universe
-from dscheck.checker.notation.revisions import match_revision
 from dscheck.checker.notation.tables import Each, each
 from dscheck.checker.notation.variables import (
     CounterVariable,
@@ -211,12 +210,12 @@ def _make(run: Evaluator, owner: Value, kind: Value, count: Value, prefix: Value
     is_count = type(count) is Term and count.sort is INT and not count.free and not count.depth
     if not (isinstance(kind, type) and issubclass(kind, Node) and is_count and type(prefix) is str):
         raise Unsupported("`make` with a number of nodes that depends on a choice or on other nodes")
-    world, cls = run.world, match_revision(kind, type(run.world.model))
+    world = run.world
     if count is ZERO:
         return run.create(Collection(list, (), is_ordered=True))
-    name = f"{re.sub(r'[^A-Za-z0-9]', '', cls.__name__) or 'Node'}_{len(world.groups)}"
+    name = f"{re.sub(r'[^A-Za-z0-9]', '', kind.__name__) or 'Node'}_{len(world.groups)}"
     sort = Sort(name, SortKind.NODE, count.data if count.op is Op.CONSTANT else None, count)
-    world.groups.append(group := Nodes(cls, prefix, sort, variable(sort)))
+    world.groups.append(group := Nodes(kind, prefix, sort, variable(sort)))
     world.assumptions.append(lt(ZERO, count))
     declare_variables(run, group)
     if "restart" in world.model.layout.budgets:
