@@ -1,10 +1,8 @@
 """Convert text to UTF-8 without a byte order mark, with lines that end in LF or CRLF.
 
-Unless the user names the encoding, `normalise_text` detects it:
-
-1. A byte order mark decides.
-2. Without one, text in which every other byte is mostly 0 is UTF-16.
-3. Otherwise it is UTF-8, or cp1252 if the first bytes beyond ASCII are not UTF-8.
+Unless the user names the encoding, the standard library's `json.detect_encoding` does. It recognises UTF-16
+and UTF-32, and calls any other text UTF-8. Text without any UTF-8 character beyond ASCII is read as cp1252,
+in which Excel saves CSV.
 
 Invalid bytes are never replaced silently, since two different values could then become equal. They are
 recorded as an error, and the conversion goes on so that the format can still be detected.
@@ -13,6 +11,7 @@ recorded as an error, and the conversion goes on so that the format can still be
 from __future__ import annotations
 
 import codecs
+import json
 import re
 from collections.abc import Iterator
 from itertools import chain
@@ -22,17 +21,11 @@ from dscheck.common.account import Guess
 from dscheck.histories.errors import WrongOption
 from dscheck.histories.normalize.report import Report
 
-_BYTE_ORDER_MARKS: Final = {
-    codecs.BOM_UTF32_LE: "utf-32-le",  # before UTF-16, whose mark is a prefix of it
-    codecs.BOM_UTF32_BE: "utf-32-be",
-    codecs.BOM_UTF16_LE: "utf-16-le",
-    codecs.BOM_UTF16_BE: "utf-16-be",
-    codecs.BOM_UTF8: "utf-8",
-}
 _SAMPLE_BYTES: Final = 1 << 10
 _BINARY: Final = re.compile(rb"\x00|\APAR1")
 """A zero byte, or the signature of a Parquet file."""
-_CONTROL: Final = re.compile(r"[\x00-\x08\x0e-\x1a]")
+_NOT_TEXT: Final = re.compile(r"[\x00-\x08\x0e-\x1a\ufffd]")
+"""A control character, or what stands for invalid bytes."""
 _UTF8_SEQUENCE: Final = re.compile(rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}")
 """The start of a UTF-8 character beyond ASCII. Such bytes are unlikely in cp1252 text."""
 _LINE_END: Final = re.compile(rb"\r*+\n|\r++")
@@ -48,7 +41,12 @@ def check_encoding(encoding: str) -> None:
 
 
 def is_binary(head: bytes) -> bool:
-    return bool(_BINARY.search(head, 0, _SAMPLE_BYTES)) and not _detect_encoding(head)
+    """Return whether a file's first bytes are no text. UTF-16 has zero bytes too, but decodes to text."""
+    sample = head[:_SAMPLE_BYTES]
+    if not _BINARY.search(sample) or sample.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return False
+    decoder = codecs.getincrementaldecoder(json.detect_encoding(sample))("replace")
+    return bool(_NOT_TEXT.search(decoder.decode(sample)))
 
 
 def normalise_text(chunks: Iterator[bytes], report: Report, encoding: str | None = None) -> Iterator[bytes]:
@@ -58,30 +56,14 @@ def normalise_text(chunks: Iterator[bytes], report: Report, encoding: str | None
     if not encoding and is_binary(first):
         yield from chunks
         return
-    if not encoding and (encoding := _detect_encoding(first)) not in (None, "utf-8"):
-        report.guesses.append(Guess("encoding", str(encoding), "--encoding"))
+    if not encoding and (detected := json.detect_encoding(first)) != "utf-8":
+        encoding = detected.removesuffix("-sig")
+        if encoding != "utf-8":
+            report.guesses.append(Guess("encoding", encoding, "--encoding"))
     chunks = _transcode(chunks, encoding, report) if encoding else _transcode_8_bit(chunks, report)
     first = next(chunks, b"").removeprefix(codecs.BOM_UTF8)
     chunks = chain([first], chunks)
     yield from filter(None, _convert_carriage_returns(chunks) if _has_cr_line_ends(first) else chunks)
-
-
-def _detect_encoding(head: bytes) -> str | None:
-    """Return the encoding that a file's first bytes show, or None.
-
-    Without a byte order mark, only UTF-16 is recognised: an ASCII character has the high byte 0 in it, so
-    "ab" is `61 00 62 00` in little-endian order. Binary data with small integers has such zeros too, but
-    decodes to control characters.
-    """
-    for mark, encoding in _BYTE_ORDER_MARKS.items():
-        if head.startswith(mark):
-            return encoding
-    sample = head[:_SAMPLE_BYTES]
-    for encoding, high_bytes in (("utf-16-le", sample[1::2]), ("utf-16-be", sample[::2])):
-        is_mostly_ascii = 2 * high_bytes.count(0) > len(high_bytes)
-        if is_mostly_ascii and not _CONTROL.search(sample.decode(encoding, "ignore")):
-            return encoding
-    return None
 
 
 def _transcode(chunks: Iterator[bytes], encoding: str, report: Report) -> Iterator[bytes]:
