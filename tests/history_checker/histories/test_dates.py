@@ -38,7 +38,7 @@ AMERICAN_ZONES = "EST -5 EDT -4 MST -7 MDT -6 PST -8 PDT -7"
 def test_a_zone_becomes_its_offset():
     words = f"{ZONES} {AMERICAN_ZONES}".split()
     offsets = {name: f"{int(hours):+03}:00" for name, hours in zip(words[::2], words[1::2], strict=True)}
-    offsets |= {"GMT+2": "+02:00", "-0330": "-03:30", "+05:45 (NPT)": "+05:45", "[Asia/Tokyo]": "+0900"}
+    offsets |= {"GMT+2": "+02:00", "-0330": "-03:30", "+05:45 (NPT)": "+05:45", "[Asia/Tokyo]": "+09:00"}
     texts = [f"2024/03/05 11:00:01,25 {zone}" for zone in offsets]
     assert rewrite(*texts) == [f"2024-03-05T11:00:01.25{offset}" for offset in offsets.values()]
 
@@ -81,8 +81,14 @@ def test_times_whose_order_is_unclear_are_refused(texts, problem):
     assert raised.value.text == texts[0]
 
 
+@pytest.mark.parametrize("time", ["1:00:00\u202fPM", "1:00:00 p.m.", "13:00:00\xa0"])
+def test_typographic_forms_of_a_time(time):
+    assert rewrite(f"Mar 12, 2025 {time} \u22120200") == ["2025-03-12T13:00:00-02:00"]
+
+
 def test_what_is_no_time_is_left_alone():
     texts = ["2024/3/5 24:00:00", "2024/3/5 1:60:00", "2024/3/5 1:00:60", "2024/2/30 1:00:00", "soon"]
+    texts.append("2024/3/5 1:00:00 +2500")
     assert rewrite("2024/3/5 1:00", *texts) == ["2024-03-05T01:00:00", *[None] * len(texts)]
 
 

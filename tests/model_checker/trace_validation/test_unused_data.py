@@ -190,6 +190,11 @@ def test_typographic_forms_of_a_time(time):
     assert find_zone_names([f"Mar 12, 2025 {time}"], "at") == {""}
 
 
+@pytest.mark.parametrize("time", ["1:00:00:123456 PM", "15:00:00:12 +0200", "1:00:00.0000000001 PM"])
+def test_what_follows_an_unusual_fraction_is_read(time):
+    assert read_time(f"Mar 12, 2025 {time}") == read_time("2025-03-12T13:00:00Z")
+
+
 @pytest.mark.parametrize(("zone", "is_assumed"), [("", False), ("Z", True), ("+00:00", True)])
 def test_a_time_without_a_zone_among_others_is_an_assumption(zone, is_assumed):
     logs = [work(at="2025-10-26 02:10:00")], [stop(at=f"2025-10-26T02:50:00{zone}")]

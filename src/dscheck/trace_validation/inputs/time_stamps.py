@@ -21,37 +21,19 @@ from itertools import chain, pairwise
 from math import isclose
 from typing import Any, Final
 
-from dscheck.common.lexicon.times import MONTHS, UTC_NAMES
+from dscheck.common.dates import DATE_PREFIX, HALF_OF_DAY, LEAP_YEAR, find_date, parse_day, to_plain
+from dscheck.common.lexicon.times import UTC_NAMES
 from dscheck.histories.formats.columns.cells import parse_time
-from dscheck.histories.formats.columns.parsing.dates import LEAP_YEAR, DateParts, parse_day
 
 Time = int | float | Decimal
 
-_MONTH_NAME: Final = f"(?P<month>{'|'.join(MONTHS)})"
-_DAYS: Final = (
-    re.compile(r"(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]$"),
-    re.compile(rf"(?P<day>\d\d?)[-/ ]{_MONTH_NAME}[-/ ](?P<year>\d{{4}})[: ]$"),  # HTTP, Apache, Redis
-    re.compile(rf"{_MONTH_NAME} +(?P<day>\d\d?)(?:,? (?P<year>\d{{4}}))? $"),  # syslog, Java
-    re.compile(r"\b[IWEF](?P<year>\d{4})?(?P<month>\d\d)(?P<day>\d\d) $"),  # glog
-)
-"""The forms of the text before a time of day."""
-_PLAIN_CHARACTERS: Final = str.maketrans("\N{NO-BREAK SPACE}\N{NARROW NO-BREAK SPACE}\N{MINUS SIGN}", "  -")
-_HALF_OF_DAY: Final = r"(?: ?(?P<half>[APap])\.?[Mm]\b\.?)?+"
-_TIME_OF_DAY: Final = re.compile(
-    r"(?<!\d)(?P<hour>\d\d?):(?P<minute>\d\d):(?P<second>\d\d)"
-    r"(?:(?:[.,]|:(?=\d{3}\b))(?P<digits>\d{1,9}))?"
-    rf"{_HALF_OF_DAY}(?: \d{{4}}(?= ))?"  # git has the year between the time and the offset
-    r"(?:(?: ?\(?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
-    r"(?P<sign>[-+])(?P<hours>[01]?\d)(?::?(?P<minutes>[0-5]\d))?\b(?![:.]\d))?"
-)
-"""A time such as `14:03:07`, optionally with a fraction, AM or PM, and an offset such as `GMT+2`."""
 _NUMBER: Final = re.compile(r"[\d.\s]++")
 LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
 """A date such as `01/02/25` before a time, in which the day and the month cannot be distinguished."""
 _WORD_AFTER_TIME: Final = re.compile(
-    rf":\d\d:\d\d(?:[.,:]\d++)?+{_HALF_OF_DAY}(?: \d{{4}})? ?[\[(]?"
+    rf":\d\d:\d\d(?:[.,:]\d++)?+{HALF_OF_DAY}(?: \d{{4}})? ?[\[(]?"
     r"(?P<word>(?:[A-Z][a-z.]*+ ){1,4}Time\b|[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
     r"(?P<end>[])]?(?: \d{4})?\s*+$)?"
 )
@@ -65,8 +47,6 @@ _POSSIBLE_ZONE_NAME: Final = re.compile(
 _TEXT_FIELDS: Final = ("text", "prefix")
 """The fields that hold free text of a line. In them, a time may be followed by any word."""
 _DAY_NS: Final = 86_400 * 10**9
-_DATE_PREFIX: Final = 48
-"""A date in a text must begin and end within this many characters."""
 MIN_UNIX_TIME: Final = 10**9
 """September 2001, in seconds. A number of at least this size is taken for a Unix time, in any unit.
 
@@ -83,8 +63,9 @@ def read_time(value: Any) -> Time | None:
         return parse_time(value, None)
     with suppress(ValueError, TypeError, ArithmeticError):
         if isinstance(value, str):
-            if date := _rewrite_date(value):
-                return parse_time(date, None)
+            if parts := find_date(value):
+                day = parse_day(parts.day or f"{LEAP_YEAR}-1-1")
+                return parse_time(parts.format(day), None) if day else None
             match = LEADING_SECONDS.match(value)
             return Decimal(match[1] or match[2]) if match else None
         if is_protobuf_time(value):
@@ -98,47 +79,21 @@ def is_protobuf_time(value: Any) -> bool:
     return all(str(part).isdecimal() for part in value.values())
 
 
-def _to_plain(text: str) -> str:
-    """Replace the typographic spaces and signs that some locales put into dates."""
-    return text if text.isascii() else text.translate(_PLAIN_CHARACTERS)
-
-
 def _find_word_after_time(value: Any) -> re.Match[str] | None:
-    return _WORD_AFTER_TIME.search(_to_plain(value)) if isinstance(value, str) else None
-
-
-def _find_date(text: str) -> dict[str, Any]:
-    text = _to_plain(text)
-    if not (time := _TIME_OF_DAY.search(text, 0, _DATE_PREFIX)):
-        return {}
-    day = next(filter(None, (form.search(text, 0, time.start()) for form in _DAYS)), None)
-    return time.groupdict() | (day.groupdict() if day else {})
-
-
-def _rewrite_date(text: str) -> str:
-    """Return the date near the start of a text in ISO format, or "". A missing day is 1 January.
-
-    Raises ValueError if there is no such day or time.
-    """
-    if not (found := _find_date(text)):
-        return ""
-    written = f"{found.get('year') or LEAP_YEAR}-{found.get('month', 1)}-{found.get('day', 1)}"
-    parts, day = DateParts.from_groups(written, found), parse_day(written, is_day_first=False)
-    if not (parts and day):
-        raise ValueError(text)
-    return f"{parts.on(day).isoformat()}{parts.fraction}{parts.offset}"
+    return _WORD_AFTER_TIME.search(to_plain(value)) if isinstance(value, str) else None
 
 
 def find_period(value: Any) -> int | None:
     """Return the nanoseconds after which a time stamp without a date or a year repeats; else None."""
-    parts = _find_date(value) if isinstance(value, str) else {}
-    if not parts or parts.get("year"):
+    if not isinstance(value, str) or not (parts := find_date(value)):
         return None
-    return 366 * _DAY_NS if "day" in parts else _DAY_NS
+    if not parts.day:
+        return _DAY_NS
+    return 366 * _DAY_NS if parts.day.startswith(f"{LEAP_YEAR}-") else None
 
 
 def find_ambiguous_day(value: Any) -> str:
-    match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
+    match = _AMBIGUOUS_DAY.search(str(value), 0, DATE_PREFIX)
     return match[1] if match else ""
 
 
@@ -153,11 +108,10 @@ def find_offset(value: Any) -> int | None:
     if isinstance(value, datetime):
         offset = value.utcoffset()
         return None if offset is None else int(offset.total_seconds())
-    if not isinstance(value, str) or not (parts := _find_date(value)):
+    if not isinstance(value, str) or not (parts := find_date(value)):
         return 0
-    if parts["sign"]:
-        minutes = 60 * int(parts["hours"]) + int(parts["minutes"] or 0)
-        return -60 * minutes if parts["sign"] == "-" else 60 * minutes
+    if parts.offset is not None:
+        return 60 * parts.offset
     match = _find_word_after_time(value)
     return 0 if match and match["word"] in UTC_NAMES else None
 
@@ -178,7 +132,7 @@ def find_zone_names(values: Iterable[Any], field: str) -> set[str]:
     words = {match and match["word"] for match in matches}
 
     def find_name(match: re.Match[str] | None) -> str:
-        if match is None or match.start() > _DATE_PREFIX or match["word"] in UTC_NAMES:
+        if match is None or match.start() > DATE_PREFIX or match["word"] in UTC_NAMES:
             return ""
         word = match["word"]
         is_only_word = match["end"] is not None and field not in _TEXT_FIELDS

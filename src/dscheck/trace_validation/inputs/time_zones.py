@@ -13,10 +13,10 @@ Times that are too far apart for any zone to change their order are never unclea
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from typing import Any, Final
 
+from dscheck.common.dates import parse_offset
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.trace_validation.inputs.time_stamps import Time, find_offset
@@ -25,19 +25,15 @@ from dscheck.trace_validation.semantics.matching import describe, quote
 _MINUTE: Final = 60 * 10**9
 _OFFSETS: Final = range(-12 * 60 * _MINUTE, 14 * 60 * _MINUTE + 1, 15 * _MINUTE)
 """The offsets from UTC that a zone may have, in nanoseconds."""
-_ZONE: Final = re.compile(r"(?:UTC|GMT)?(?P<sign>[-+])(?P<hours>0?\d|1[0-4])(?::?(?P<minutes>[0-5]\d))?")
 
 
 def parse_zone(text: str) -> int:
     """Return the offset of a zone such as +02:00 or UTC, in nanoseconds. Raises DscheckError for a name."""
-    if text in ("UTC", "GMT", "Z"):
-        return 0
-    if not (isinstance(text, str) and (match := _ZONE.fullmatch(text))):
+    if not isinstance(text, str) or (minutes := parse_offset(text)) is None:
         raise DscheckError(
             f"{format_option('time_zone')} needs UTC or an offset such as +02:00, not {quote(text)}"
         )
-    offset = (60 * int(match["hours"]) + int(match["minutes"] or 0)) * _MINUTE
-    return -offset if match["sign"] == "-" else offset
+    return minutes * _MINUTE
 
 
 @dataclass(slots=True)

@@ -6,8 +6,7 @@
 ({'1.5s': '1500', 'PT0.25S': '250', '0:00:02': '2000'}, 'ms')
 
 Only the order of the times matters to a check. So a missing date, year or time zone is accepted if it cannot
-change that order, and is an error otherwise. `follow` finds dates within longer texts, and parses them with
-`DateParts` and `parse_day` too.
+change that order, and is an error otherwise. Each single date is parsed by `common/dates.py`.
 """
 
 from __future__ import annotations
@@ -17,30 +16,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime, timedelta
 from decimal import Decimal
-from functools import lru_cache
 from itertools import pairwise
-from typing import Any, Final, NamedTuple
+from typing import Final
 
-from dscheck.common.lexicon.times import MONTHS, UTC_NAMES
+from dscheck.common.dates import LEAP_YEAR, parse_date, parse_day
+from dscheck.common.lexicon.times import UTC_NAMES
 
-_DATE_TIME: Final = re.compile(
-    r"(?:(?P<day>.*?[0-9])(?:[Tt_]|,? +|(?<=/[0-9]{4}):))?"
-    r"(?P<hour>[0-9]{1,2}):(?P<minute>[0-9]{2})(?::(?P<second>[0-9]{2})(?:[.,:](?P<digits>[0-9]+))?)?"
-    r"(?:\s?(?P<half>[AaPp][Mm])\b)?(?P<rest>(?![0-9:.,]).*)"
-)
-"""An optional day, a time of day, an optional AM or PM (`half`), and the `rest`, which `_ZONE` matches."""
-_ZONE: Final = re.compile(
-    r"\s{0,8}(?:(?:UTC|GMT)?(?P<sign>[+-])(?P<hours>[0-9]{1,2}?):?(?P<minutes>[0-9]{2})?(?![0-9:]))?"
-    r"\s{0,8}(?:[\[{(]?(?P<name>[A-Za-z][\w/+:-]*|[+-][0-9]{2,4})[\]})]?)?"
-    r"(?:\s{1,8}(?P<year>[0-9]{4}))?"
-)
-"""What may follow a time of day: an offset, the name of a zone, and a year, each optional."""
-_MONOTONIC: Final = re.compile(r" m=[+-][0-9.]+$")
-"""Go's reading of the monotonic clock, which is comparable only within one process."""
-_WEEKDAY: Final = re.compile(r"^(mon|tue|wed|thu|fri|sat|sun)[a-z]*", re.IGNORECASE)
 _SLASHED: Final = re.compile(r"[0-9]{1,2}([/-])[0-9]{1,2}\1([0-9]{2}|[0-9]{4})")
 """A date such as 3/5/24 or 3-5-2024, in which either the day or the month may come first."""
-_MONTHS: Final = tuple(map(str.lower, MONTHS))
 _OFFSET_HOURS: Final = {
     **dict.fromkeys((*UTC_NAMES, "WET"), 0),
     "CET": 1,
@@ -64,9 +47,6 @@ _OFFSET_HOURS: Final = {
 
 Abbreviations with several common meanings, such as CST and IST, are left out.
 """
-_EPOCH: Final = date(1970, 1, 1)
-LEAP_YEAR: Final = 1972
-"""Stands for a missing year, so that February 29 is valid."""
 _HALF_DAY: Final = 12 * 3600
 _HALF_YEAR: Final = timedelta(days=183)
 _NANOSECONDS: Final = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
@@ -84,50 +64,13 @@ class DateError(ValueError):
         self.text, self.fix = text, fix
 
 
-class DateParts(NamedTuple):
-    day: str
-    """The date as it was written, such as "3/5/24" or "Mar 5 2024"; empty if there is only a time of day."""
-    seconds: int
-    """Since midnight."""
-    has_seconds: bool
-    fraction: str
-    """Of a second, such as ".25"; or empty."""
-    offset: str
-    """Such as "+01:00"; or empty."""
-    zone: str
-    """The name of the time zone, or empty."""
-
-    @classmethod
-    def from_groups(cls, day: str, groups: Mapping[str, Any]) -> DateParts | None:
-        """Parse the texts that the groups of `_DATE_TIME` and `_ZONE` name; None if there is no such time."""
-        hour, minute, second = int(groups["hour"]), int(groups["minute"]), int(groups["second"] or 0)
-        if groups["half"]:
-            hour = hour % 12 + (12 if groups["half"][0] in "Pp" else 0)
-        if hour > 23 or minute > 59 or second > 59:
-            return None
-        return cls(
-            day=day,
-            seconds=3600 * hour + 60 * minute + second,
-            has_seconds=bool(groups["second"]),
-            fraction=f".{groups['digits']}" if groups["digits"] else "",
-            offset=f"{groups['sign']}{groups['hours']:0>2}:{groups['minutes'] or '00'}"
-            if groups["sign"]
-            else "",
-            zone=groups.get("name") or "",
-        )
-
-    def on(self, day: date) -> datetime:
-        """Return the local time on that day, in whole seconds."""
-        return datetime(day.year, day.month, day.day) + timedelta(seconds=self.seconds)
-
-
 def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]:
     """Return the ISO 8601 form of each text that is a date, and the guesses that this took.
 
     `texts` are all times of a table, row by row. The guesses are for the report: each maps a topic, such as
     "dates", to the interpretation that was chosen. Raises DateError if their order is ambiguous.
     """
-    parsed = {text: parts for text in dict.fromkeys(texts) if (parts := _split(text))}
+    parsed = {text: parts for text in dict.fromkeys(texts) if (parts := parse_date(text))}
     if not parsed:
         return {}, {}
     guesses: dict[str, str] = {}
@@ -152,44 +95,36 @@ def rewrite_dates(texts: Sequence[str]) -> tuple[dict[str, str], dict[str, str]]
     rewritten = {}
     for text, parts in parsed.items():
         if day := days[parts.day]:
-            local = parts.on(day)
             if parts.seconds < next_day_below:
-                local += timedelta(days=1)
-            offset = parts.offset or _find_offset(text, local, parts.zone, is_only_zone=has_one_zone)
-            rewritten[text] = f"{local.isoformat()}{parts.fraction}{offset}"
+                day += timedelta(days=1)
+            if parts.offset is None and parts.zone:
+                offset = _find_offset(text, parts.on(day), parts.zone, is_only_zone=has_one_zone)
+                parts = parts._replace(offset=offset)
+            rewritten[text] = parts.format(day)
     return rewritten, guesses
 
 
-def _split(text: str) -> DateParts | None:
-    """Return the parts of a text such as "Tue Mar 05 11:00:01 CET 2024"; None if it has no time of day."""
-    match = _DATE_TIME.fullmatch(_MONOTONIC.sub("", text.strip(" []")))
-    if not match or not (zone := _ZONE.fullmatch(match["rest"])):
-        return None
-    day = f"{match['day'] or ''} {zone['year'] or ''}".strip()
-    return DateParts.from_groups(day, match.groupdict() | zone.groupdict())
+def _find_offset(text: str, local: datetime, zone: str, *, is_only_zone: bool) -> int | None:
+    """Return the minutes by which the zone with the name `zone` is ahead of UTC, at the time `local`.
 
-
-def _find_offset(text: str, local: datetime, zone: str, *, is_only_zone: bool) -> str:
-    """Return the offset from UTC of the zone with the name `zone`, at the time `local`.
-
-    It is empty if there is no name, or if the name is unknown and all times have it (`is_only_zone`). An
-    offset that is common to all times cannot change their order. `text` is for error messages.
+    The result is None if the name is unknown and all times have it (`is_only_zone`). An offset that is common
+    to all times cannot change their order. `text` is for error messages.
     """
     from zoneinfo import ZoneInfo, ZoneInfoNotFoundError  # rarely needed
 
     if zone in _OFFSET_HOURS:
-        return f"{_OFFSET_HOURS[zone]:+03}:00"
+        return 60 * _OFFSET_HOURS[zone]
     if "/" in zone:
         with suppress(ZoneInfoNotFoundError, ValueError, OSError):
             # When clocks change for daylight saving time, a local time may have two offsets. `fold` selects
             # one.
-            offsets = {f"{local.replace(tzinfo=ZoneInfo(zone), fold=fold):%z}" for fold in (0, 1)}
-            if len(offsets) == 1:
-                return offsets.pop()
+            first, second = (ZoneInfo(zone).utcoffset(local.replace(fold=fold)) for fold in (0, 1))
+            if first is not None and first == second:
+                return first // timedelta(minutes=1)
         raise DateError(text, f"has no unique offset in the time zone {zone}")
-    if zone and not is_only_zone:
+    if not is_only_zone:
         raise DateError(text, f"has the time zone {zone}, whose offset is ambiguous or unknown")
-    return ""
+    return None
 
 
 def _parse_days(examples: Mapping[str, str], guesses: dict[str, str]) -> dict[str, date | None]:
@@ -233,39 +168,6 @@ def _parse_days(examples: Mapping[str, str], guesses: dict[str, str]) -> dict[st
 def _measure_span(days: Collection[date | None]) -> timedelta:
     known = list(filter(None, days))
     return max(known) - min(known)
-
-
-@lru_cache(maxsize=64)
-def parse_day(text: str, *, is_day_first: bool) -> date | None:
-    """Parse 2024/03/05, 05.03.2024, 3/5/24, Tue Mar 5 2024, 05-Mar-2024 or Mar 5.
-
-    Returns None for any other text. For an empty one, all times get the same arbitrary date. `is_day_first`
-    applies to the form 3/5/24; with dots, the day always comes first.
-    """
-    if not text:
-        return _EPOCH
-    fields = re.findall("[a-z]+|[0-9]+", _WEEKDAY.sub("", text).lower())
-    numbers = [field for field in fields if field.isdigit()]
-    with suppress(ValueError, OverflowError):  # also if there are too few or too many fields
-        if month_names := [field for field in fields if not field.isdigit()]:
-            [month] = (_MONTHS.index(name[:3]) + 1 for name in month_names)
-            if len(numbers) == 1:
-                numbers.append(str(LEAP_YEAR))
-            # The year has more digits than the day, or else comes after it.
-            day, year = sorted(numbers, key=len)
-            return date(_expand_year(year), month, int(day))
-        if len(numbers) == 1:
-            return date.fromisoformat(text)
-        first, second, third = numbers
-        if len(first) == 4:
-            return date(int(first), int(second), int(third))
-        day, month = (first, second) if is_day_first or "." in text else (second, first)
-        return date(_expand_year(third), int(month), int(day))
-    return None
-
-
-def _expand_year(year: str) -> int:
-    return 2000 + int(year) if len(year) == 2 else int(year)
 
 
 def _find_next_day_limit(seconds: Sequence[int], example: str) -> int:
