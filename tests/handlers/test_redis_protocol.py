@@ -2,8 +2,9 @@
 
 import pytest
 
+from dscheck.common.resp import Error
 from dscheck.testing.handlers.databases.redis.commands import describe_command, describe_reply, remove_timeout
-from dscheck.testing.handlers.databases.redis.protocol import Error, take_message
+from dscheck.testing.handlers.databases.redis.protocol import take_message
 
 
 @pytest.mark.parametrize(

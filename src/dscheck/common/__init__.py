@@ -22,6 +22,7 @@
     mappings.py          `@mapping`, and the types that a mapping returns
     lexicon/             the words by which a user's names and cells are recognised
     dates.py             parses the dates in tables and logs
+    resp.py              the protocol of Redis
     annotations.py       reads the annotations of a user's code, and unwraps aliases
     new_builtins.py      `frozendict` and `sentinel`, on every Python
     importing.py         imports a user's file

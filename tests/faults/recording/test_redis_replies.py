@@ -44,6 +44,8 @@ def execute(command: str, reply: str) -> Any:
         ("eval", "-WRONGTYPE Operation against a key", OSError),
         ("EXEC", "*3\r\n+OK\r\n-WRONGTYPE Operation against a key\r\n:1", OSError),
         ("GET", "$many", OSError),
+        ("GET", "$-2", OSError),
+        ("GET", "# not RESP 2", OSError),
     ],
 )
 def test_only_known_refusals_are_definite(command: str, reply: str, error: type[Exception]) -> None:

@@ -1,4 +1,4 @@
-"""RESP, the protocol of Redis and Valkey, and the meaning of its error replies.
+"""A client of Redis and Valkey, and the meaning of their error replies.
 
 A history may record an operation as failed only if it certainly had no effect. So only known errors count as
 such refusals, and all others leave the outcome unknown. Redis does not roll back, so the same error may prove
@@ -21,9 +21,10 @@ from __future__ import annotations
 
 import re
 import socket
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
+from dscheck.common.resp import RESP_2, Error, encode, read_value
 from dscheck.recording.systems.system import NoEffect
 
 _SERVER_REFUSAL: Final = re.compile(
@@ -77,45 +78,11 @@ class RespConnection:
 
     def execute(self, *words: object) -> Any:
         """Return the reply to a command. Raises NoEffect on a known refusal, and OSError if indeterminate."""
-        parts = [str(word).encode(errors="surrogateescape") for word in words]
-        request = b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
-        self._socket.sendall(b"*%d\r\n%s" % (len(parts), request))
-        reply = self._read_reply()
-        if isinstance(reply, ErrorReply) and _is_refusal(words, str(reply)):
-            raise NoEffect(str(reply))
-        # Any other error leaves the outcome unknown. That includes an error nested in the reply to EXEC,
-        # which runs a transaction: Redis does not roll back, so the other commands of the transaction have
-        # run.
-        if error := next(_find_errors(reply), None):
-            raise error
-        return reply
-
-    def _read_reply(self) -> Any:
-        """Read a whole reply. Errors are returned, so that the rest of an array is read too."""
-        line = self._decode_line(self._reader.readline())
-        # The first character is the type: + for a status, - for an error, : for an integer, $ for a string
-        # and * for an array. The last two are followed by their length, which is -1 for null.
-        reply_type, text = line[:1], line[1:]
-        match reply_type:
-            case "+":
-                return text
-            case "-":
-                return ErrorReply(text)
-            case ":" if text.removeprefix("-").isdecimal():
-                return int(text)
-            case "$" | "*" if text == "-1":
-                return None
-            case "$" if text.isdecimal():
-                return self._decode_line(self._reader.read(int(text) + 2))
-            case "*" if text.isdecimal():
-                return [self._read_reply() for _ in range(int(text))]
-        raise ConnectionError("the reply is not in the Redis protocol")
-
-    def _decode_line(self, data: bytes) -> str:
-        """Return the text before the final CRLF. Raises ConnectionError if that is missing."""
-        if not data.endswith(b"\r\n"):
-            raise ConnectionError("the server closed the connection")
-        return data[:-2].decode(errors="surrogateescape")
+        self._socket.sendall(encode(map(str, words)))
+        reply = read_value(self._reader, RESP_2)
+        if isinstance(reply, Error) and _is_refusal(words, reply.message):
+            raise NoEffect(reply.message)
+        return _decode(reply)
 
     def close(self) -> None:
         self._reader.close()
@@ -134,9 +101,16 @@ def _is_refusal(words: Sequence[object], message: str) -> bool:
     )
 
 
-def _find_errors(reply: object) -> Iterator[ErrorReply]:
-    if isinstance(reply, ErrorReply):
-        yield reply
-    elif isinstance(reply, list):
-        for item in reply:
-            yield from _find_errors(item)
+def _decode(reply: Any) -> Any:
+    """Return a reply with its strings as text. Raises ErrorReply if it is or contains an error.
+
+    An error within the reply to EXEC, which runs a transaction, leaves the outcome unknown too: Redis does
+    not roll back, so the other commands of the transaction have run.
+    """
+    if isinstance(reply, bytes):
+        return reply.decode(errors="surrogateescape")
+    if isinstance(reply, list):
+        return list(map(_decode, reply))
+    if isinstance(reply, Error):
+        raise ErrorReply(reply.message)
+    return reply

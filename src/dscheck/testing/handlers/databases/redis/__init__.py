@@ -1,6 +1,6 @@
 """Redis and Valkey. Each command is a step, and so is a whole script or transaction.
 
-* `protocol`: reads and writes RESP 2 and 3.
+* `protocol`: the connection to the server, and the bytes of each message.
 * `commands`: which commands are steps or can block, and their text in reports.
 * `known`: the commands whose keys and timers are known.
 * `footprints`: asks the server which keys a command uses.

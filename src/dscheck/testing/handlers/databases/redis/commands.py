@@ -7,7 +7,7 @@ from hashlib import sha1
 from math import inf
 from typing import Final
 
-from dscheck.testing.handlers.databases.redis.protocol import Error
+from dscheck.common.resp import Error
 
 SUBSCRIPTIONS: Final = frozenset(
     {"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE"}

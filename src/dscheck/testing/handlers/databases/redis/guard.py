@@ -12,6 +12,7 @@ from secrets import token_hex
 from typing import Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.resp import Error, encode
 from dscheck.recording.systems.key_value.room import Room
 from dscheck.testing.handlers.databases.redis.commands import (
     EVAL,
@@ -20,7 +21,7 @@ from dscheck.testing.handlers.databases.redis.commands import (
     describe_reply,
     get_name,
 )
-from dscheck.testing.handlers.databases.redis.protocol import Connection, Error, encode
+from dscheck.testing.handlers.databases.redis.protocol import Connection
 
 _SAFE_WITHOUT_KEYS: Final = SUBSCRIPTIONS.union(
     {"AUTH", "HELLO", "PING", "ECHO", "QUIT", "TIME", "INFO", "ROLE", "COMMAND", "CONFIG GET", "WAIT"},

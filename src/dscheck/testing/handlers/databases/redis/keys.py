@@ -6,8 +6,9 @@ import json
 from collections.abc import Sequence
 from typing import Any, Final
 
+from dscheck.common.resp import encode
 from dscheck.testing.handlers.databases.base import Table, TimeToLive
-from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
+from dscheck.testing.handlers.databases.redis.protocol import Connection
 
 _FOR_EACH_KEY: Final = """
 local rows, argument = {}, tonumber(ARGV[1])

@@ -1,77 +1,52 @@
-"""RESP 2 and 3. Unlike the client in `recording`, this keeps the bytes of each reply, to pass them on."""
+"""Take messages from a connection to Redis together with their bytes, which the relay passes on."""
 
 from __future__ import annotations
 
 import socket
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.resp import Error, IncompleteError, encode, read_value
 
 Words = Sequence[bytes | str | int]
 _READ_SIZE: Final = 1 << 16
 
 
-@dataclass(frozen=True)
-class Error:
-    message: str
-
-
 class Message(NamedTuple):
     value: Any
-    """Strings are bytes, a status such as OK is text, and a map is a flat list, as in RESP 2."""
     data: bytes
 
 
-class _IncompleteError(Exception):
-    pass
+class _BufferReader:
+    """Reads a buffer like `BytesIO`, which would copy all of it for each message."""
 
+    def __init__(self, buffer: bytearray) -> None:
+        self._buffer = buffer
+        self.position = 0
 
-def encode(words: Words) -> bytes:
-    parts = [
-        word if isinstance(word, bytes) else str(word).encode(errors="surrogateescape") for word in words
-    ]
-    return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+    def read(self, size: int) -> bytes:
+        start, self.position = self.position, self.position + size
+        if self.position > len(self._buffer):
+            raise IncompleteError
+        return bytes(self._buffer[start : self.position])
+
+    def readline(self) -> bytes:
+        if (end := self._buffer.find(b"\n", self.position)) < 0:
+            raise IncompleteError
+        return self.read(end + 1 - self.position)
 
 
 def take_message(buffer: bytearray) -> Message | None:
     """Remove the first message from the buffer, if it is complete."""
+    reader = _BufferReader(buffer)
     try:
-        value, end = _parse(buffer, 0)
-    except _IncompleteError:
+        value = read_value(reader)
+    except IncompleteError:
         return None
-    except ValueError:
-        raise ConnectionError("the data is not in the Redis protocol") from None
-    data = bytes(buffer[:end])
-    del buffer[:end]
+    data = bytes(buffer[: reader.position])
+    del buffer[: reader.position]
     return Message(value, data)
-
-
-def _parse(buffer: bytearray, start: int) -> tuple[Any, int]:
-    """Return the value at `start`, and its end."""
-    if (line_end := buffer.find(b"\r\n", start)) < 0:
-        raise _IncompleteError
-    kind, line, end = chr(buffer[start]), buffer[start + 1 : line_end].decode(errors="replace"), line_end + 2
-    if kind in "+,#":  # a status, a double, a Boolean
-        return line, end
-    if kind == "-":
-        return Error(line), end
-    if kind in ":(":
-        return int(line), end
-    if kind == "_" or (size := int(line)) < 0:
-        return None, end
-    if kind in "$=!":  # a string, a verbatim string, a long error
-        if len(buffer) < end + size + 2:
-            raise _IncompleteError
-        return bytes(buffer[end : end + size]), end + size + 2
-    if kind not in "*~>%":  # an array, a set, a push, a map
-        raise ValueError(kind)
-    items = []
-    for _ in range(2 * size if kind == "%" else size):
-        item, end = _parse(buffer, end)
-        items.append(item)
-    return items, end
 
 
 class Connection:

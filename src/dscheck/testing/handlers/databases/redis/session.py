@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import create_password
+from dscheck.common.resp import Error
 from dscheck.testing.handlers.databases.base import Trait
 from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint, FootprintLog
 from dscheck.testing.handlers.databases.redis import commands
@@ -17,7 +18,7 @@ from dscheck.testing.handlers.databases.redis.clock import Clock
 from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.known import ON_CONNECTION
-from dscheck.testing.handlers.databases.redis.protocol import Connection, Error, Message, take_message
+from dscheck.testing.handlers.databases.redis.protocol import Connection, Message, take_message
 from dscheck.testing.handlers.databases.sessions import Request, Session
 
 _MISSING_SCRIPT: Final = b"0" * 40

@@ -9,6 +9,7 @@ from shutil import which
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.platforms import require_posix
+from dscheck.common.resp import encode
 from dscheck.common.simplifications import simplification
 from dscheck.recording.systems.connecting import find_advice
 from dscheck.recording.systems.effects import NoEffect
@@ -22,7 +23,7 @@ from dscheck.testing.handlers.databases.redis.footprints import Commands
 from dscheck.testing.handlers.databases.redis.guard import Guard
 from dscheck.testing.handlers.databases.redis.keys import Keys
 from dscheck.testing.handlers.databases.redis.known import ScriptCalls
-from dscheck.testing.handlers.databases.redis.protocol import Connection, encode
+from dscheck.testing.handlers.databases.redis.protocol import Connection
 from dscheck.testing.handlers.databases.redis.session import RedisSession, Server
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
 
