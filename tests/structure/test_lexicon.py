@@ -30,12 +30,12 @@ OWN_NAMES = {*ROLES, "id", "if_version", *STORE_COMMANDS, "delete_prefix", *UNIT
 MAX_ADDED = 5
 """The most words that code may add to a list of the lexicon, or remove from it."""
 EXEMPT = {
+    "common/dates.py": 1,  # weekdays
     "histories/formats/columns/cells.py": 1,  # former names
     "histories/formats/columns/inference/missed_roles.py": 1,  # data types
     "histories/formats/columns/inference/schema.py": 1,  # dscheck's options
     "histories/formats/columns/key_value/versions.py": 1,  # HTTP's encodings
     "histories/formats/columns/mapping.py": 3,  # former names; the syntax of `request.type` and `started_at`
-    "histories/formats/columns/parsing/dates.py": 1,  # weekdays
     "histories/formats/columns/readers/json_rows.py": 6,  # the fields of other JSON formats
     "histories/formats/columns/readers/spans.py": 5,  # OpenTelemetry
     "histories/formats/columns/status/advice.py": 1,  # the meanings in the option `outcomes`

@@ -84,7 +84,6 @@ _LOG_READING = (
     *_in("src/dscheck/histories/capture", "__init__.py watched_calls.py"),
     *_in("src/dscheck/histories/formats", "__init__.py encoding.py function_table.py"),
     *_in("src/dscheck/histories/formats/columns", "__init__.py cells.py mapping.py inference/ status/"),
-    *_in("src/dscheck/histories/formats/columns/parsing", "__init__.py dates.py"),
     *_in("src/dscheck/histories/mappings", "__init__.py fields.py splitting.py"),
     "engine/history/src/reading/",
 )
