@@ -1,30 +1,20 @@
-"""Keyword search of the catalogue, over the names and docstrings of models, properties and mutants.
-
-This is `dscheck models --search`. A model's score is a sum over the words of the query, each reduced to its
-stem. A word counts for more if few models have it, and if it stands in a prominent position. So for "fencing
-tokens", `lease_lock` comes first: few models have these words, and it has both in its title.
-"""
+"""`dscheck models --search`: the index of `dscheck guide`, on the catalogue's models and their mutants."""
 
 from __future__ import annotations
 
-import inspect
-import re
-from collections.abc import Iterator
-from math import log
+from contextlib import closing
 from typing import Final, NamedTuple
 
-from dscheck.checker.catalogue import names
-from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
 from dscheck.cli.loading import load
+from dscheck.cli.manual_search.entries import Entry, list_models
+from dscheck.cli.manual_search.index import Index
+from dscheck.cli.manual_search.query import list_keywords, list_phrases, split_words
 
-_PART_OF_WORD: Final = re.compile(r"[A-Z]?[^\W\d_A-Z]+\d*|[A-Z]+\d*(?![a-z])")
-"""Splits both `LostUpdate` and `lost_update` into two words."""
-_SUFFIX: Final = re.compile(r"(?<=...)(ies|ie|ing|ed|es|s|y|e)$")
-"""Removed for stemming, so that `retries` matches `retry`, and `cache` matches `caching`."""
-_NAME_WEIGHT, _TITLE_WEIGHT, _DOC_WEIGHT, _MEMBER_WEIGHT = 4, 3, 2, 1
-"""The weight of a word by where it stands: in the model's name; in the first line of its class's or module's
-docstring; in the rest of those; in the name or docstring of a method or mutant."""
+_PHRASE_WEIGHT: Final = 3
+"""How much a phrase counts beside a word, so that "write skew" finds no clock skew."""
+_MIN_SCORE: Final = 0.01
+"""BM25 gives almost nothing for a word that most models have, such as "the"."""
 _MIN_RELATIVE_SCORE: Final = 0.5
 """Matches that score less than this fraction of the best one are dropped."""
 _MAX_MATCHES: Final = 7
@@ -33,87 +23,36 @@ _MAX_MATCHES: Final = 7
 class Match(NamedTuple):
     """A matching model, and its best-matching mutant if any matches."""
 
-    score: float
     name: str
     model: type[Model]
     mutant: type[Model] | None
 
 
 def search_models(query: str) -> list[Match]:
-    """Return the matching models, best first.
-
-    Words are weighted by inverse document frequency, so one that every model has, such as "the", matches
-    nothing. Models that contain a query of several words as a phrase come first.
-    """
-    models = {name: load(name) for name in names()}
-    weights = {name: _index_words(name, model) for name, model in models.items()}
-    acronyms = _extract_stems(" ".join(re.findall(r"\b[A-Z]+\b", query)))
-
-    def get_weight(stem: str, words: dict[str, int]) -> int:
-        """Return the highest weight of a word with this prefix. Acronyms and short stems match exactly."""
-        if len(stem) < 3 or stem in acronyms:
-            return words.get(stem, 0)
-        return max((weight for word, weight in words.items() if word.startswith(stem)), default=0)
-
-    idf = {}  # inverse document frequency, by stem
-    for stem in _extract_stems(query):
-        frequency = sum(get_weight(stem, words) > 0 for words in weights.values())
-        idf[stem] = log(len(models) / frequency) if frequency else 0.0
-
-    def compute_score(words: dict[str, int]) -> float:
-        return sum(value * get_weight(stem, words) for stem, value in idf.items())
-
-    matches: list[Match] = []
-    for name, model in models.items():
-        scores = {
-            mutant: compute_score(dict.fromkeys(_extract_stems(_describe_mutant(mutant)), _MEMBER_WEIGHT))
-            for mutant in model.mutants
-        }
-        best = max(model.mutants, key=scores.__getitem__)
-        # This is the highest score that the words alone can give, so a phrase outranks them.
-        bonus = _NAME_WEIGHT * sum(idf.values()) if _contains_phrase(name, model, query) else 0
-        score = compute_score(weights[name]) + bonus
-        matches.append(Match(score, name, model, best if scores[best] else None))
-    matches.sort(key=lambda match: -match.score)
-    threshold = _MIN_RELATIVE_SCORE * matches[0].score
-    return [match for match in matches[:_MAX_MATCHES] if match.score >= threshold] if threshold > 0 else []
+    """Return the matching models, best first."""
+    # A word of the name counts for more than it does in the manual.
+    entries = [entry._replace(synonyms=entry.labels) for entry in list_models()]
+    with closing(Index(entries)) as index:
+        phrases = _list_phrases(query, index.list_unknown_words(query))
+        hits = index.rank(phrases, _MAX_MATCHES)
+    threshold = max(_MIN_SCORE, _MIN_RELATIVE_SCORE * hits[0].score) if hits else _MIN_SCORE
+    models = {hit.entry.labels: load(hit.entry.labels) for hit in hits if hit.score >= threshold}
+    return [Match(name, model, _find_mutant(model, phrases)) for name, model in models.items()]
 
 
-def _contains_phrase(name: str, model: type[Model], query: str) -> bool:
-    def normalise(text: str) -> str:
-        return " " + " ".join(re.findall(r"[^\W_]+", text.lower()))
-
-    phrase = normalise(query)
-    texts = (normalise(text) for _, text in _iter_weighted_texts(name, model))
-    # `normalise` puts a space before each word. So this counts the words, and a match begins at a word.
-    return phrase.count(" ") > 1 and any(phrase in text for text in texts)
+def _list_phrases(query: str, unknown_words: list[str]) -> list[str]:
+    """Return what to search for. A word that no model has may be the start of one, such as `idempot`."""
+    words = [f"{word}*" if word in unknown_words else word for word in list_keywords(query)]
+    # The whole query is a phrase too, since it may begin with a stop word, as "OR-Set" does.
+    phrases = dict.fromkeys([*list_phrases(query), " ".join(split_words(query))])
+    return words + [phrase for phrase in phrases if " " in phrase] * _PHRASE_WEIGHT
 
 
-def _index_words(name: str, model: type[Model]) -> dict[str, int]:
-    """Return the highest weight of each word stem in a model's texts."""
-    # In ascending order, a stem's highest weight is the last to be stored.
-    texts = sorted(_iter_weighted_texts(name, model))
-    return {stem: weight for weight, text in texts for stem in _extract_stems(text)}
-
-
-def _iter_weighted_texts(name: str, model: type[Model]) -> Iterator[tuple[int, str]]:
-    yield _NAME_WEIGHT, name
-    yield _DOC_WEIGHT, model.__module__
-    for doc in (model.__doc__, inspect.getdoc(inspect.getmodule(model))):
-        title, _, rest = (doc or "").partition("\n")
-        yield from ((_TITLE_WEIGHT, title), (_DOC_WEIGHT, rest))
-    yield from ((_MEMBER_WEIGHT, f"{method.name} {method.function.__doc__}") for method in declared_in(model))
-    yield from ((_MEMBER_WEIGHT, _describe_mutant(mutant)) for mutant in model.mutants)
-
-
-def _describe_mutant(mutant: type[Model]) -> str:
-    return f"{mutant.__name__} {mutant.breaks} {mutant.__doc__}"
-
-
-def _extract_stems(text: str) -> set[str]:
-    """Return the stems of the words, and of their parts.
-
-    "least" is left out, because "leas", the stem of the common query "lease", is a prefix of it.
-    """
-    words = {*_PART_OF_WORD.findall(text), *re.findall(r"\w+", text)} - {"least"}
-    return {_SUFFIX.sub("", word.lower()) for word in words}
+def _find_mutant(model: type[Model], phrases: list[str]) -> type[Model] | None:
+    mutants = {
+        Entry("", "", "", prose=mutant.__doc__ or "", code=f"{mutant.__name__} {mutant.breaks}"): mutant
+        for mutant in model.mutants
+    }
+    with closing(Index(list(mutants))) as index:
+        hits = index.rank(phrases, 1)
+    return mutants[hits[0].entry] if hits else None

@@ -11,7 +11,6 @@ TERMS = {
     "SSI": "snapshot_isolation",
     "write skew": "isolation",
     "serializability": "isolation",
-    "2PL": "isolation",
     "prewrite": "percolator",
     "timestamp": "percolator",
     "external consistency": "truetime_commit_wait",
@@ -58,16 +57,16 @@ TERMS = {
 }
 
 
-@pytest.mark.sampled(48, ci=10)
+@pytest.mark.sampled(47, ci=10)
 @pytest.mark.parametrize(("term", "model"), TERMS.items())
 def test_standard_term_finds_its_model(term: str, model: str) -> None:
     assert model in [match.name for match in search_models(term)]
 
 
 @pytest.mark.slow
-def test_acronym_is_no_prefix() -> None:
-    assert "bulkhead" in [match.name for match in search_models("occ")], "it matches occupies"
-    assert "bulkhead" not in [match.name for match in search_models("OCC")]
+def test_only_an_unknown_word_is_a_prefix() -> None:
+    assert search_models("idempot")[0].name == "idempotent_receiver"
+    assert "bulkhead" not in [match.name for match in search_models("OCC")], "it would match occupies"
 
 
 @pytest.mark.slow

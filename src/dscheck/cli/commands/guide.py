@@ -94,7 +94,7 @@ def _search(question: str, topics: list[str]) -> None:
 
 
 def _format_hits(hits: list[Hit], unknown_words: list[str]) -> Iterator[Line]:
-    for number, (entry, excerpt) in enumerate(hits):
+    for number, (entry, excerpt, _) in enumerate(hits):
         if number:
             yield Line("plain", "")
         title = entry.title if entry.title == entry.page else f"{entry.page} > {entry.title}"

@@ -14,7 +14,6 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.pinned import Count
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, SAFETY
 from dscheck.cli.loading import is_in_catalogue, load
-from dscheck.cli.model_search import search_models
 from dscheck.cli.options import completion
 from dscheck.cli.output.console import show
 from dscheck.common.annotations import read_signature
@@ -50,6 +49,11 @@ def _format_catalogue() -> Iterator[Line]:
 
 
 def _format_matches(query: str) -> Iterator[Line]:
+    from dscheck.cli.manual_search.index import has_fts5  # only a search needs SQLite
+    from dscheck.cli.model_search import search_models
+
+    if not has_fts5():
+        raise click.UsageError("a search needs a Python whose SQLite has FTS5; `dscheck models` lists all")
     matches = search_models(query)
     if not matches:
         message = (

@@ -66,7 +66,7 @@ class Entry(NamedTuple):
 
 def list_entries() -> list[Entry]:
     """Return all entries but the options, which take longer to load than all the rest."""
-    return [*_list_sections(), *_list_models()]
+    return [*_list_sections(), *list_models()]
 
 
 def _list_sections() -> Iterator[Entry]:
@@ -125,7 +125,7 @@ def _strip_markup(markdown: str) -> str:
     return " ".join(text.replace(" |\n", ";\n").split())
 
 
-def _list_models() -> Iterator[Entry]:
+def list_models() -> Iterator[Entry]:
     """Read the docstrings from the source, which is faster than importing the models."""
     for file in sorted(PACKAGE.glob("models/[!_]*/[!_]*.py")):
         module = ast.parse(file.read_bytes())

@@ -29,6 +29,7 @@ _EXCERPT_WORDS: Final = 24
 class Hit(NamedTuple):
     entry: Entry
     excerpt: str
+    score: float
 
 
 def has_fts5() -> bool:
@@ -62,17 +63,23 @@ class Index:
     def search(self, question: str, limit: int) -> list[Hit]:
         """Return the best entries that have any phrase of the question."""
         phrases = list_phrases(question)
+        return self.rank(phrases + list_keywords(question) * (_KEYWORD_WEIGHT - 1), limit)
+
+    def rank(self, phrases: Sequence[str], limit: int) -> list[Hit]:
+        """Return the best entries that have any of the phrases. One that ends in `*` is a prefix.
+
+        FTS5 has no weights for phrases, but scores each repetition of one.
+        """
         if not phrases:
             return []
-        # FTS5 has no weights for phrases, but scores each repetition of one.
-        phrases += list_keywords(question) * (_KEYWORD_WEIGHT - 1)
         weights = ", ".join(map(str, _COLUMN_WEIGHTS.values()))
         rows = self._db.execute(
-            f"SELECT rowid, snippet(entries, 0, '', '', '...', {_EXCERPT_WORDS}) FROM entries "
-            f"WHERE entries MATCH ? ORDER BY bm25(entries, {weights}) * weight, rowid LIMIT ?",
+            f"SELECT rowid, snippet(entries, 0, '', '', '...', {_EXCERPT_WORDS}), "
+            f"-bm25(entries, {weights}) * weight AS score "
+            "FROM entries WHERE entries MATCH ? ORDER BY score DESC, rowid LIMIT ?",
             (_match_any(phrases), limit),
         )
-        return [Hit(self._entries[number], excerpt) for number, excerpt in rows]
+        return [Hit(self._entries[number], excerpt, score) for number, excerpt, score in rows]
 
     def list_unknown_words(self, question: str) -> list[str]:
         """Return the keywords that no entry has."""
@@ -84,4 +91,4 @@ class Index:
 
 
 def _match_any(phrases: Iterable[str]) -> str:
-    return " OR ".join(f'"{phrase}"' for phrase in phrases)
+    return " OR ".join(f'"{phrase[:-1]}"*' if phrase.endswith("*") else f'"{phrase}"' for phrase in phrases)

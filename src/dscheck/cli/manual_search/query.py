@@ -30,18 +30,18 @@ _OPERATOR: Final = re.compile("|".join(map(re.escape, sorted(OPERATORS, key=len,
 
 def list_keywords(question: str) -> list[str]:
     """Return the words that are not stop words, or all words if there are no others."""
-    words = _split_words(question)
+    words = split_words(question)
     return [word for word in words if word not in _STOP_WORDS] or words
 
 
 def list_phrases(question: str) -> list[str]:
     """Return the keywords, the text from each to the next, and the names of the question's operators."""
-    words, keywords = _split_words(question), list_keywords(question)
+    words, keywords = split_words(question), list_keywords(question)
     positions = [position for position, word in enumerate(words) if word in keywords]
     spans = [" ".join(words[first : last + 1]) for first, last in pairwise(positions)]
     operators = [OPERATORS[symbol] for symbol in _OPERATOR.findall(question)]
     return list(dict.fromkeys([*keywords, *spans, *operators]))
 
 
-def _split_words(text: str) -> list[str]:
+def split_words(text: str) -> list[str]:
     return re.findall(r"[^\W_]+", text.lower())
