@@ -41,13 +41,14 @@ _COMMANDS = [
     "explore ./lamp.py:Flickers --json result-lasso.json",
     "prove ./lamp.py:Lamp --most 3 --json proof.json",
     "verify history-register.jsonl --json verification.json",
-    "explore ./lamp.py:Lamp --states 7 --every 0.000001 --checkpoint checkpoint-own",
-    "explore two_phase_commit --states 100 --every 0.000001 --checkpoint checkpoint-catalogue",
+    "explore ./lamp.py:Lamp --states 7 --checkpoint-interval 0.000001 --checkpoint checkpoint-own",
+    "explore two_phase_commit --states 100 --checkpoint-interval 0.000001 --checkpoint checkpoint-catalogue",
     "explore two_phase_commit --symmetry on --checkpoint checkpoint-symmetry",
-    "explore two_phase_commit --states 100 --every 0.000001 --disk . --checkpoint checkpoint-disk",
+    "explore two_phase_commit --states 100 --checkpoint-interval 0.000001 --disk . "
+    "--checkpoint checkpoint-disk",
     "mutate ./lamp.py:Lamp --workers 1 --json mutation.json",
     "follow ./lamp.py:Lamp {inputs}/lamp.jsonl --json validation.json",
-    "explore {inputs}/variants.py:CountsCampaigns --nodes 2 --states 500 --every 0.000001 "
+    "explore {inputs}/variants.py:CountsCampaigns --nodes 2 --states 500 --checkpoint-interval 0.000001 "
     "--checkpoint checkpoint-variant",
     "explore {inputs}/variants.py:ProcessesDuplicates --json result-variant.json",
     "sweep ./lamp.py:Lamp --most 3,4 --into sweep --json table.json",
@@ -69,18 +70,19 @@ _COMMANDS = [
     "record {inputs}/register_system.py --simulate --for 1s --runs 1 --workers 1 "
     "--checkpoint interrupted-servers",
     "explore {inputs}/processes.py:Races --keep-going --json violations-processes.json",
-    "explore {inputs}/processes.py:Total --states 100 --every 0.000001 --checkpoint checkpoint-processes",
+    "explore {inputs}/processes.py:Total --states 100 --checkpoint-interval 0.000001 "
+    "--checkpoint checkpoint-processes",
     "explore {inputs}/with_services.py:LostDeposit --json result-services-postgres.json",
     "explore {inputs}/with_services.py:LostDeposit --mariadb --json result-services-mariadb.json",
     "explore {inputs}/with_services.py:RepeatedJob --json result-services-queue.json",
-    "explore {inputs}/with_services.py:Deposits --states 40 --every 0.000001 "
+    "explore {inputs}/with_services.py:Deposits --states 40 --checkpoint-interval 0.000001 "
     "--checkpoint checkpoint-services-postgres",
-    "explore {inputs}/with_services.py:Deposits --mariadb --states 40 --every 0.000001 "
+    "explore {inputs}/with_services.py:Deposits --mariadb --states 40 --checkpoint-interval 0.000001 "
     "--checkpoint checkpoint-services-mariadb",
-    "explore {inputs}/with_services.py:Jobs --states 300 --every 0.000001 "
+    "explore {inputs}/with_services.py:Jobs --states 300 --checkpoint-interval 0.000001 "
     "--checkpoint checkpoint-services-queue",
     *(
-        f"explore {{inputs}}/containers.py:{search} --every 0.000001 "
+        f"explore {{inputs}}/containers.py:{search} --checkpoint-interval 0.000001 "
         f"--checkpoint checkpoint-containers-{name}"
         for name, search in {
             "variables": "Orders --states 300",

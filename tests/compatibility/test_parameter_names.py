@@ -79,7 +79,7 @@ def result_of(*arguments: object) -> dict:
 def test_only_the_original_flags_are_reserved(command):
     original = {f"--{name}" for name in ORIGINAL_FLAGS[command].split()}
     assert reserved(main.get_command(None, command)) == original
-    assert {"disk", "every", "checkpoint", "cluster", "symmetry"} <= set(LATER)
+    assert {"disk", "checkpoint-interval", "checkpoint", "cluster", "symmetry"} <= set(LATER)
 
 
 @pytest.mark.slow

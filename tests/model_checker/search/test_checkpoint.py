@@ -119,7 +119,7 @@ def test_resumes_after_being_killed_at_random_times(seed: int, tmp_path: Path) -
     expected, random = run_uninterrupted(*search), Random(seed)
     folder = tmp_path / "kept"
     for _ in range(5):
-        process = popen(*search, "--checkpoint", folder, "--every", "0.02")
+        process = popen(*search, "--checkpoint", folder, "--checkpoint-interval", "0.02")
         wait_for_a_change(folder / "journal", process)
         sleep(random.uniform(0, expected["cost"]["seconds"] / 4))
         process.kill()

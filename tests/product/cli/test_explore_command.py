@@ -299,14 +299,10 @@ def test_symmetry_reports_the_reduction_or_why_it_is_impossible() -> None:
     ("parameter", "flag"),
     [
         ("top", "--checkpoint-interval"),
-        ("top", "--every"),
-        ("top", "--dscheck-every"),
-        ("every", "--checkpoint-interval"),
-        ("checkpoint_interval", "--every"),
         ("checkpoint_interval", "--dscheck-checkpoint-interval"),
     ],
 )
-def test_checkpoint_interval_has_two_spellings(tmp_path: Path, parameter: str, flag: str) -> None:
+def test_a_parameter_may_take_the_flag_of_the_interval(tmp_path: Path, parameter: str, flag: str) -> None:
     file = tmp_path / "ladder.py"
     source = FILE.read_text("utf-8").replace("top: int", f"{parameter}: int")
     file.write_text(source.replace("self.top", f"self.{parameter}"), "utf-8")
@@ -315,6 +311,5 @@ def test_checkpoint_interval_has_two_spellings(tmp_path: Path, parameter: str, f
     assert f"{parameter} 4" in result.output
 
 
-@pytest.mark.parametrize("flag", ["--max-txn-length", "--longest"])
-def test_max_txn_length_has_two_spellings(flag: str) -> None:
-    assert record.make_context("record", ["sqlite", flag, "7"]).params["longest"] == 7
+def test_max_txn_length_reaches_the_workload() -> None:
+    assert record.make_context("record", ["sqlite", "--max-txn-length", "7"]).params["longest"] == 7

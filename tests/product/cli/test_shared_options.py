@@ -17,7 +17,6 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.options import Option
 from dscheck.consistency.definitions.isolation_levels import ELLE_NAMES
 from dscheck.consistency.levels import ALIASES, resolve, split_levels
-from dscheck.recording.systems import load_system_class
 from dscheck.simulation.levels import choose_levels
 from dscheck.simulation.workloads import find_workload
 from support.command import dscheck
@@ -97,22 +96,6 @@ def test_a_long_help_begins_with_a_few_main_options():
 def test_the_main_options_precede_the_parameters_of_a_model():
     text = dscheck("explore", "raft", "--help").output
     assert text.index("Main options:") < text.index("--depth N") < text.index("Model parameters:")
-
-
-@pytest.mark.parametrize(
-    ("arguments", "level", "workers"),
-    [
-        ("sqlite --jobs 4", "", 4),
-        ("--jobs=4 sqlite --isolation serializable", "serializable", 4),
-        ("rabbitmq --jobs transient --workers 2", "transient", 2),
-        ("rabbitmq --jobs=transient", "transient", None),
-        ("--jobs 1 kafka", "1", None),
-    ],
-)
-def test_jobs_of_record_are_workers_unless_they_name_a_level(arguments, level, workers, monkeypatch):
-    monkeypatch.setattr(load_system_class("kafka"), "levels", {"all": "-1", "1": "1"})
-    params = list_commands()["record"].make_context("record", arguments.split()).params
-    assert (params["level"], params["workers"]) == (level, workers)
 
 
 def test_jobs_in_real_time_are_refused_with_advice():

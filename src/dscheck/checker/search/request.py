@@ -230,7 +230,6 @@ class RunOptions:
             "Long searches",
             "duration",
             "Time between checkpoints.",
-            ("--checkpoint-interval", "--every"),
             no_effect=({"checkpoint": False},),
         ),
     ] = DEFAULT_INTERVAL_SECONDS

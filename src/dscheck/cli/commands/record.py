@@ -12,7 +12,6 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import partial
 from inspect import signature
-from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -105,25 +104,6 @@ class _FaultChoice(click.Choice):  # type: ignore[type-arg]
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         return value
-
-
-class _RecordCommand(SectionedCommand):
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read `--jobs` as `--isolation` if its value is a level, as in `rabbitmq --jobs transient`."""
-        renamed = list(args)
-        for position, (arg, following) in enumerate(pairwise([*args, ""])):
-            flag, equals, value = arg.partition("=")
-            if flag == "--jobs" and self._is_level(ctx, args, value if equals else following):
-                renamed[position] = f"--isolation{equals}{value}"
-        return super().parse_args(ctx, renamed)
-
-    def _is_level(self, ctx: click.Context, args: list[str], value: str) -> bool:
-        if ctx.resilient_parsing or not value:
-            return False
-        if not value.lstrip("-").isdigit():
-            return True
-        target = self.make_parser(ctx).parse_args(list(args))[0].get("target")
-        return isinstance(target, str) and value in resolve_system(target)[0].levels
 
 
 _OPTIONS: Final = (
@@ -243,7 +223,6 @@ _OPTIONS: Final = (
     _workload_option(
         "--max-txn-length",
         "longest",
-        aliases=["--longest"],
         type=click.IntRange(1, 100),
         default=4,
         metavar="N",
@@ -295,7 +274,7 @@ _OPTIONS: Final = (
 
 
 @click.command(
-    cls=_RecordCommand,
+    cls=SectionedCommand,
     no_args_is_help=True,
     main_options=("--workload", "--isolation", "--nodes", "--fault", "--for", "--simulate"),
 )

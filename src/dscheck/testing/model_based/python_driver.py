@@ -61,8 +61,8 @@ class PythonDriver(Driver):
     def _has_hook(self, name: str) -> bool:
         """Return whether the adapter has this `allows` method.
 
-        An adapter for an earlier release may have a `__getattr__` that accepts any name. So `allows_message`
-        and `allows_choice` count only if they are really defined.
+        An adapter may have a `__getattr__` that accepts any name. So `allows_message` and `allows_choice`
+        count only if they are really defined.
 
         Nor do those two count if the model has a step of the same name, because the method then performs that
         step.
