@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
-from dscheck.testing.concurrency.scheduling import scheduling_points
+from dscheck.testing.scheduling import scheduling_points
 
 HERE = Path(__file__).parent
 OTHER_AREAS = tuple(f"{folder}/" for folder in HERE.parent.iterdir() if folder != HERE)

@@ -14,8 +14,8 @@ from concurrency.shared_objects import BUGGY_AND_FIXED, Desk
 from dscheck import testing
 from dscheck.common import interpreter
 from dscheck.common.outcome import CheckFailed
-from dscheck.testing.concurrency import bytecode
-from dscheck.testing.concurrency.outlines import build_outline
+from dscheck.testing.scheduling import bytecode
+from dscheck.testing.scheduling.outlines import build_outline
 
 PAIR = {"clients": 2, "calls": 1}
 UNKNOWN = "does not know this Python's bytecode"

@@ -30,7 +30,7 @@ from concurrency.shared_objects import Cache, Connection
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import example, linearizable, serializable
-from dscheck.testing.concurrency.scheduling import scheduling_points, watchdog
+from dscheck.testing.scheduling import scheduling_points, watchdog
 
 FEW_EXAMPLES = settings(max_examples=8, derandomize=True, database=None)
 
@@ -252,7 +252,7 @@ class Stuck:
 
 
 def test_stuck_client_is_reported_and_releases_its_locks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("dscheck.testing.concurrency.scheduling.watchdog.STUCK_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr("dscheck.testing.scheduling.watchdog.STUCK_TIMEOUT_SECONDS", 0.2)
     with (
         patch.object(watchdog, "RunTooLong", wraps=watchdog.RunTooLong) as stuck,
         pytest.raises(DscheckError, match="or a lock created before the test") as raised,
@@ -293,7 +293,7 @@ def test_an_installed_package_is_tested_like_any_other(
     monkeypatch.setattr(
         scheduling_points, "_LIBRARY_PREFIXES", (*scheduling_points._LIBRARY_PREFIXES, str(tmp_path))
     )
-    monkeypatch.setattr("dscheck.testing.concurrency.scheduling.watchdog.STUCK_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr("dscheck.testing.scheduling.watchdog.STUCK_TIMEOUT_SECONDS", 0.2)
     package = import_module("installed_package")
     linearizable(package.Counter, settings=FEW_EXAMPLES)()
     with pytest.raises(CheckFailed, match="ends no line"):

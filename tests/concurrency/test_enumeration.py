@@ -13,9 +13,9 @@ from hypothesis import Phase, settings
 
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import example, linearizable
-from dscheck.testing.concurrency.scheduling.schedules import Choices, PriorityChoices
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.scheduling.schedules import Choices, PriorityChoices
+from dscheck.testing.scheduling.scheduling_points import TraceScope
 
 ONE_PROGRAM = {"settings": settings(max_examples=1, phases=[Phase.generate]), "schedules": 3000, "seconds": 3}
 """Leaves all finding to the enumeration."""

@@ -24,8 +24,8 @@ from concurrency.shared_objects import Cache, Desk, LockedCache
 from dscheck import DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import Keywords, example, linearizable
-from dscheck.testing.concurrency import budget, trials
-from dscheck.testing.concurrency.scheduling import scheduling_points
+from dscheck.testing.concurrency import trials
+from dscheck.testing.scheduling import budget, scheduling_points
 
 TALLY = """
 import contextlib, threading

@@ -21,7 +21,7 @@ from dscheck.testing.concurrency.checking.result_texts import distinguish
 from dscheck.testing.concurrency.checking.symptoms import Mismatch, describe_mismatch
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import ResultReader
-from dscheck.testing.concurrency.scheduling.gil import has_gil
+from dscheck.testing.scheduling.gil import has_gil
 
 from .checks import assert_fails, assert_passes
 

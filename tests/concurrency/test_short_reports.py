@@ -5,8 +5,8 @@ import pytest
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.checking.interleaving import format_interleaving
 from dscheck.testing.concurrency.checking.relevance import select_relevant
-from dscheck.testing.concurrency.scheduling.actors import client_actor
-from dscheck.testing.concurrency.scheduling.executed_lines import Access, ExecutedLine
+from dscheck.testing.scheduling.actors import client_actor
+from dscheck.testing.scheduling.executed_lines import Access, ExecutedLine
 
 from .checks import assert_passes
 

@@ -12,16 +12,15 @@ import pytest
 
 from concurrency.checks import assert_fails, assert_passes
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency import budget
-from dscheck.testing.concurrency.budget import OutOfTime, Work
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.scheduling import threads
-from dscheck.testing.concurrency.scheduling.patching import patch_primitives
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
-from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
 from dscheck.testing.concurrency.search.findings import Findings
+from dscheck.testing.scheduling import budget, threads
+from dscheck.testing.scheduling.budget import OutOfTime, Work
+from dscheck.testing.scheduling.patching import patch_primitives
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import TraceScope
+from dscheck.testing.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
 pytestmark = pytest.mark.slow
 

@@ -11,10 +11,10 @@ from types import SimpleNamespace
 import pytest
 
 from dscheck import DscheckError
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import open_store
 from dscheck.testing.handlers.databases.lookup import database
 from dscheck.testing.handlers.databases.steps import Crashed, ReplyLost, Step, StepScheduler
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 
 class Recorder(StepScheduler, Step):

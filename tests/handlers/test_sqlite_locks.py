@@ -10,9 +10,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.lookup import database
 from dscheck.testing.handlers.databases.steps import Step, StepScheduler
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 pytestmark = pytest.mark.slow
 

@@ -24,6 +24,7 @@ RECOGNISERS = [
     "histories/capture/conditional_calls.py",
     "trace_validation/inputs/*.py",
     "testing/concurrency/objects/*.py",
+    "testing/scheduling/introspection.py",
 ]
 OWN_NAMES = {*ROLES, "id", "if_version", *STORE_COMMANDS, "delete_prefix", *UNIT_WORDS}
 """The names of dscheck's own roles, functions of a store and units, which any code may list."""
@@ -53,7 +54,7 @@ EXEMPT = {
     "trace_validation/inputs/events.py": 1,  # dscheck's faults
     "trace_validation/inputs/logs.py": 1,  # formats
     "trace_validation/inputs/shiviz.py": 1,  # ShiViz
-    "testing/concurrency/objects/introspection.py": 1,  # Python packages
+    "testing/scheduling/introspection.py": 1,  # Python packages
     "testing/concurrency/objects/members.py": 2,  # the methods of standard classes
     "testing/concurrency/objects/object_graph.py": 2,  # Python packages
     "testing/concurrency/objects/result_fields.py": 1,  # Python classes

@@ -56,6 +56,7 @@ LAYERS = [
     ["dscheck"],
     ["dscheck.services"],
     ["dscheck.models"],
+    ["dscheck.testing.scheduling"],
     ["dscheck.testing", "dscheck.sweep"],
     ["dscheck.cli", "dscheck.__main__"],
 ]
@@ -77,7 +78,7 @@ BYTECODE_READERS = {
     "dscheck.common.interpreter",
     "dscheck.checker.notation.bytecode",
     "dscheck.trace_validation.semantics.bytecode",
-    "dscheck.testing.concurrency.bytecode",
+    "dscheck.testing.scheduling.bytecode",
 }
 
 NON_REGISTERING_DECORATORS = {

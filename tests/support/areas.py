@@ -56,7 +56,7 @@ AREAS = {
         ),
         uses=("history_checker",),
     ),
-    "concurrency": Area(("src/dscheck/testing/concurrency/",), uses=("history_checker",)),
+    "concurrency": Area(_in("src/dscheck/testing", "scheduling/ concurrency/"), uses=("history_checker",)),
     "handlers": Area(("src/dscheck/testing/handlers/",), uses=("concurrency", "faults", "history_checker")),
     "services": Area(
         ("src/dscheck/services/",),

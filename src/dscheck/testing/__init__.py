@@ -1,17 +1,26 @@
-"""Property-based testing of concurrent Python code, models and histories.
+"""Tests of a user's code under pytest: two race checkers, and tests against models and histories.
 
+The race checkers, which are most of this package, run real code under many schedules:
+
+* `scheduling/`: the deterministic schedulers for threads and tasks, which both use.
 * `concurrency/`: finds races in a Python object, with `@linearizable` and its siblings.
 * `handlers/`: finds races between request handlers, also at a real database, with `@interleavings`.
+
+The property-based tests:
+
 * `model_based/`: tests an implementation against a model.
 * `conformance`: `conforms`, its entry point under Hypothesis.
 * `model_runs`: `runs`, a strategy for behaviours of a model.
 * `strategies/`: `histories`, a strategy for valid and anomalous histories.
+
+The connection to pytest:
+
 * `summaries`: collects what each passed test has checked and left out, its *summary*.
 * `open_databases`: lets the plugin know when a project uses a database of `handlers/`.
 * `plugin`: makes pytest print the summaries, and guards the databases of a Django project.
 
-These need Hypothesis (extra `pytest`). The package itself imports without it, because pytest loads the plugin
-wherever dscheck is installed.
+The public names need Hypothesis (extra `pytest`). The package itself imports without it, because pytest loads
+the plugin wherever dscheck is installed.
 """
 
 from importlib.util import find_spec

@@ -8,13 +8,12 @@ Take a counter whose `next()` does `self.n += 1` and returns `self.n`:
 
 Sequential runs give 1 and 2, or 2 and 1, so the counter is not linearizable.
 
+The schedulers are those of `scheduling/`, whose terms apply here too.
+
 * `decorators`, `options`: the public entry points.
 * `acceptance`: parses `accept=`, also for the tests of handlers.
 * `trials`: drives one test through its stages.
-* `budget`: counts work instead of time.
-* `bytecode`, `outlines`: what the code of a function shows, on any version of Python.
 * `objects/`: the object under test, its calls and their results.
-* `scheduling/`: the schedulers for threads and tasks.
 * `clients`: makes one call as a user would.
 * `execution/`: executes a program on a new object.
 * `checking/`: compares the results with those of sequential executions.

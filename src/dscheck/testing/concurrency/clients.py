@@ -35,7 +35,6 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.formatting import with_article
-from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.members import supports_with
 from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
@@ -51,9 +50,10 @@ from dscheck.testing.concurrency.objects.operations import (
     takes_result,
 )
 from dscheck.testing.concurrency.objects.snapshots import UNREADABLE, Opaque, ResultReader
-from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
+from dscheck.testing.scheduling.call_inputs import CallInputs, current_inputs
+from dscheck.testing.scheduling.introspection import is_among
+from dscheck.testing.scheduling.tasks import ScheduledLoop
+from dscheck.testing.scheduling.threads import ScheduledThread, run_traced
 
 _MAX_GENERATOR_ITEMS: Final = 1000
 _MAX_ITERATIONS: Final = 20

@@ -18,11 +18,11 @@ from dataclasses import dataclass, field
 from types import NoneType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
 from dscheck.testing.concurrency.objects.snapshots import take_snapshot
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.introspection import get_attributes, is_among
 
 _MAPPINGS: Final = (dict, defaultdict, OrderedDict, Counter)
 _SEQUENCES: Final = (str, bytes, list, tuple, deque, set, frozenset)
@@ -101,7 +101,7 @@ def find_lost_updates(lines: Sequence[ExecutedLine], mappings: Container[str] = 
     """Return the names that a call read and then wrote, with another actor's write in between.
 
     >>> read, write = ("total", False), ("total", True)
-    >>> from dscheck.testing.concurrency.scheduling.actors import client_actor
+    >>> from dscheck.testing.scheduling.actors import client_actor
     >>> steps = [(client_actor(0), read), (client_actor(1), write), (client_actor(0), write)]
     >>> find_lost_updates([ExecutedLine(actor, "", 0, accesses=(access,)) for actor, access in steps])
     {'total'}

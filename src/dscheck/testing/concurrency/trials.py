@@ -32,7 +32,6 @@ from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.acceptance import parse_acceptance
 from dscheck.testing.concurrency.accounting import ARGUMENTS_REMEDY, FinishedTest
-from dscheck.testing.concurrency.budget import Budget, OutOfTime, Work, convert_runs
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.outcomes import (
     RaceOutcome,
@@ -64,16 +63,17 @@ from dscheck.testing.concurrency.objects.operations import (
 )
 from dscheck.testing.concurrency.objects.variations import Evidence, VariationsFound
 from dscheck.testing.concurrency.options import DEFAULT_OPTIONS, Options, validate_options
-from dscheck.testing.concurrency.scheduling.patching import patch_primitives
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope, import_traced
-from dscheck.testing.concurrency.scheduling.tasks import replace_running_loop
-from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.concurrency.search.enumeration import PairSearch
 from dscheck.testing.concurrency.search.findings import Finding, Findings, ProgramFailed, SearchEnded
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import CallStrategies, NeverReturned, build_program_strategy
 from dscheck.testing.concurrency.search.statistics import Coverage
+from dscheck.testing.scheduling.budget import Budget, OutOfTime, Work, convert_runs
+from dscheck.testing.scheduling.patching import patch_primitives
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import TraceScope, import_traced
+from dscheck.testing.scheduling.tasks import replace_running_loop
+from dscheck.testing.scheduling.watchdog import watch_runs
 
 Test = Callable[..., Any]
 """A pytest test function. Before it is decorated, it returns the object to test."""

@@ -5,7 +5,7 @@
         create_coupon(db.url)
         assert sum(concurrently(redeem, redeem)) == 1
 
-The scheduler and the search are those of `concurrency/scheduling/`, whose terms apply here too.
+The scheduler and the search are those of `scheduling/`, whose terms apply here too.
 
 * `decorator`, `options`: the public entry points.
 * `search`: runs the serial orders and then the schedules, and confirms a failure.

@@ -23,12 +23,6 @@ from math import inf
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow
-from dscheck.testing.concurrency.scheduling.schedules import (
-    Choices,
-    PreemptionChoices,
-    Schedule,
-    explore_schedules,
-)
 from dscheck.testing.handlers.comparison.values import format_tree, mask_text
 from dscheck.testing.handlers.coverage import Coverage
 from dscheck.testing.handlers.databases.footprints import NOTHING
@@ -36,6 +30,12 @@ from dscheck.testing.handlers.execution.records import RunRecord
 from dscheck.testing.handlers.execution.run import Scenario
 from dscheck.testing.handlers.execution.segments import DISTANT_SECONDS, Segment
 from dscheck.testing.handlers.reduction import Reduction, list_conflicting
+from dscheck.testing.scheduling.schedules import (
+    Choices,
+    PreemptionChoices,
+    Schedule,
+    explore_schedules,
+)
 
 _DATABASE_SCHEDULES: Final = 300
 _MEMORY_SCHEDULES: Final = 2_000

@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from dscheck.common.account import check_strictness
 from dscheck.testing.concurrency.acceptance import Acceptance
-from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.databases.base import Database
+from dscheck.testing.scheduling.schedules import Schedule
 
 
 class Replay(NamedTuple):

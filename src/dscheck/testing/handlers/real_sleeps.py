@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.comparison.values import mask_text
 from dscheck.testing.handlers.execution.clock import MAX_REAL_SECONDS
 from dscheck.testing.handlers.execution.records import RunRecord
+from dscheck.testing.scheduling.schedules import Schedule
 
 _MAX_TOTAL_SECONDS: Final = 30.0
 """The real sleeps of all schedules. Those that confirm a failure do not count."""

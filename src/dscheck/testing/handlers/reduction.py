@@ -16,10 +16,10 @@ from dataclasses import dataclass, field
 from heapq import heappop, heappush
 from itertools import count
 
-from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor
-from dscheck.testing.concurrency.scheduling.schedules import Schedule
 from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
 from dscheck.testing.handlers.execution.segments import DISTANT_TIMER, Segment
+from dscheck.testing.scheduling.actors import EVENT, SLEEPER, Actor
+from dscheck.testing.scheduling.schedules import Schedule
 
 _SleepSet = Mapping[Actor, Footprint]
 """The actors whose next segment another branch has put first, each with the footprint of that segment."""

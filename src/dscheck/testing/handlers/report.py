@@ -20,13 +20,13 @@ from typing import Final
 from dscheck.common.redaction import mask
 from dscheck.common.text import escape_lines
 from dscheck.testing.concurrency.checking.interleaving import SWITCH_NOTE, format_interleaving
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.handlers.databases.footprints import Footprint
 from dscheck.testing.handlers.execution.records import Event, Handler, RunRecord
 from dscheck.testing.handlers.execution.run import BODY_LABEL
 from dscheck.testing.handlers.failures import Failure
 from dscheck.testing.handlers.options import Replay
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
 
 _COLUMNS_WIDTH: Final = 64
 _TEXT_WIDTH: Final = 68

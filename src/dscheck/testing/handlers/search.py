@@ -16,18 +16,6 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
-from dscheck.testing.concurrency.budget import RunTooLong, Work
-from dscheck.testing.concurrency.objects.introspection import is_under_test
-from dscheck.testing.concurrency.scheduling.patching import patch_primitives
-from dscheck.testing.concurrency.scheduling.schedules import (
-    Choices,
-    PreemptionChoices,
-    Schedule,
-    explore_schedules,
-)
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope, import_traced
-from dscheck.testing.concurrency.scheduling.tasks import replace_running_loop
-from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.handlers.comparison.outcomes import is_users_class
 from dscheck.testing.handlers.comparison.serial import SerialOutcomes
 from dscheck.testing.handlers.comparison.times import TICK_SECONDS
@@ -45,6 +33,18 @@ from dscheck.testing.handlers.failures import Failure, describe_calls, describe_
 from dscheck.testing.handlers.options import InterleavingOptions, Replay
 from dscheck.testing.handlers.real_sleeps import RealSleeps, list_replies
 from dscheck.testing.handlers.report import InterleavingFailed, build_report
+from dscheck.testing.scheduling.budget import RunTooLong, Work
+from dscheck.testing.scheduling.introspection import is_under_test
+from dscheck.testing.scheduling.patching import patch_primitives
+from dscheck.testing.scheduling.schedules import (
+    Choices,
+    PreemptionChoices,
+    Schedule,
+    explore_schedules,
+)
+from dscheck.testing.scheduling.scheduling_points import TraceScope, import_traced
+from dscheck.testing.scheduling.tasks import replace_running_loop
+from dscheck.testing.scheduling.watchdog import watch_runs
 
 _FURTHER_SEEDS: Final = 10
 _SEEDED_SCHEDULES: Final = 200

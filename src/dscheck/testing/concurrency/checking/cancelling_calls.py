@@ -21,8 +21,8 @@ from dataclasses import replace
 
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import Access, ExecutedLine
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.executed_lines import Access, ExecutedLine
 
 
 def has_raised_cancellation(call: CallRecord) -> bool:

@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.checking.relevance import select_relevant
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
 
 INTERPRETER: Final = f"CPython {sys.version_info.major}.{sys.version_info.minor}"
 SWITCH_NOTE: Final = f"* With the GIL, {INTERPRETER} does not switch threads here; a free-threaded build can."

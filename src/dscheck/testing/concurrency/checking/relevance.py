@@ -17,8 +17,8 @@ from enum import IntEnum, auto
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
 
 _MAX_REPEATS: Final = 2
 

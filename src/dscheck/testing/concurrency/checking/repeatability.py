@@ -31,11 +31,11 @@ from dscheck.testing.concurrency.objects.variations import (
     VariationsFound,
     find_variations,
 )
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.call_inputs import Site
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.gated_threads import use_other_threads
-from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.call_inputs import Site
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.gated_threads import use_other_threads
+from dscheck.testing.scheduling.schedules import Choices
 
 _SAMPLES: Final = 8
 """Once two runs have differed, this many show how the values vary."""

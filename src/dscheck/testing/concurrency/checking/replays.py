@@ -17,8 +17,8 @@ from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.sequential import Order, run_sequentially
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.schedules import Choices, Schedule
 
 _OrderKey = tuple[tuple[object, ...], ...]
 MAX_NEW_REPLAYS: Final = 200

@@ -36,11 +36,10 @@ from dscheck.testing.concurrency.objects.operations import (
     MethodCall,
     format_call,
     get_setup,
-    name_client,
 )
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
+from dscheck.testing.scheduling.actors import Actor, name_client
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
 _MAX_ORDERS_SHOWN: Final = 4
 _MAX_ORDERS_IN_BRIEF: Final = 2

@@ -21,10 +21,10 @@ from typing import Any, Final
 
 from dscheck.testing.concurrency.checking.symptoms import format_steps, list_result_values
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent, list_identities
-from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import CustomValue, name_class, represent
 from dscheck.testing.concurrency.objects.variations import Value
+from dscheck.testing.scheduling.introspection import get_attributes
 
 _ADDRESS: Final = re.compile(r"0x[0-9a-f]{6,}")
 _EXCERPT_LENGTH: Final = 60

@@ -22,8 +22,8 @@ from dscheck.testing.concurrency.execution.sequential import SequentialRun
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
-from dscheck.testing.concurrency.scheduling.actors import client_actor
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.scheduling.actors import client_actor
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 _MAX_REPLAYS: Final = 1_000
 CallId = tuple[int, int, str]

@@ -15,7 +15,7 @@ from dscheck.testing.concurrency.checking.symptoms import Symptom
 from dscheck.testing.concurrency.execution.instances import create_instance
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import ENTER, EXIT, CallRecord, Program
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
 
 
 @dataclass(frozen=True)

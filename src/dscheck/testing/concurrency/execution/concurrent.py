@@ -19,9 +19,9 @@ from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
     Program,
 )
-from dscheck.testing.concurrency.scheduling.actors import Actor, client_actor, current_actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.scheduling.actors import Actor, client_actor, current_actor
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.schedules import Choices
 
 
 def run_concurrently(

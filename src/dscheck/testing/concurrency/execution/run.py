@@ -38,19 +38,19 @@ from dscheck.testing.concurrency.objects.operations import (
     takes_result,
 )
 from dscheck.testing.concurrency.objects.variations import mask
-from dscheck.testing.concurrency.scheduling.actors import client_actor, current_actor
-from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.stack_frames import iter_task_frames
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_running_loop
-from dscheck.testing.concurrency.scheduling.threads import (
+from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.scheduling.actors import client_actor, current_actor
+from dscheck.testing.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.stack_frames import iter_task_frames
+from dscheck.testing.scheduling.tasks import ScheduledLoop, replace_running_loop
+from dscheck.testing.scheduling.threads import (
     Abandoned,
     ThreadScheduler,
     run_traced,
 )
-from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT, VirtualClock
-from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.scheduling.virtual_time import TIMER_LIMIT, VirtualClock
 
 
 @dataclass(frozen=True)

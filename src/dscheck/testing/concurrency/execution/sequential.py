@@ -23,9 +23,9 @@ from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
     Program,
 )
-from dscheck.testing.concurrency.scheduling.actors import client_actor, current_actor
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.threads import (
+from dscheck.testing.scheduling.actors import client_actor, current_actor
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.threads import (
     never,
 )
 

@@ -12,11 +12,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.final_state import FinalValue
 from dscheck.testing.concurrency.objects.variations import Place, Variation
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
-from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT
+from dscheck.testing.scheduling.budget import Work
+from dscheck.testing.scheduling.scheduling_points import TraceScope
+from dscheck.testing.scheduling.virtual_time import TIMER_LIMIT
 
 
 @dataclass

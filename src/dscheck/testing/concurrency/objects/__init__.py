@@ -1,6 +1,5 @@
 """The object under test: its members, the calls that clients make, and snapshots of their results.
 
-* `introspection`: inspects objects without running their code.
 * `members`: finds what clients can call.
 * `object_graph`: finds what the object is made of.
 * `operations`: calls, programs, and the record of a call.
@@ -8,8 +7,7 @@
 * `equivalence`: compares the copies.
 * `variations`: masks the values that differ between equal runs.
 * `result_fields`: relaxes the values that measure overlap.
-* `module_state`: undoes lazy initialization after each run.
 
 A *snapshot* is an immutable, comparable copy of a result. An object without `__eq__`, such as a connection,
-is *opaque*. Code is *under test* unless it belongs to the standard library or to a test tool.
+is *opaque*.
 """

@@ -31,9 +31,9 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.errors import DscheckError
 from dscheck.common.lexicon.members import UNSAFE_DISCLAIMER
 from dscheck.specifications.meanings import list_names
-from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
-from dscheck.testing.concurrency.outlines import build_outline
+from dscheck.testing.scheduling.introspection import get_attributes
+from dscheck.testing.scheduling.outlines import build_outline
 
 _OPERATORS: Final = (
     "__getitem__",

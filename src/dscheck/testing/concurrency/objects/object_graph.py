@@ -17,8 +17,8 @@ from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
-from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
+from dscheck.testing.scheduling.introspection import TEST_TOOLS
+from dscheck.testing.scheduling.patched_locks import PatchedLock
 
 _MAX_OBJECTS: Final = 5_000
 _ASYNC_PACKAGES: Final = frozenset({"asyncio", "_asyncio", "anyio"})

@@ -13,7 +13,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.call_inputs import Reading
+from dscheck.testing.scheduling.call_inputs import Reading
 
 MethodCall = tuple[Any, ...]
 """A method name and its arguments, as in `("put", "a", 1)`, or an attribute name, as in `("size",)`."""
@@ -144,10 +144,6 @@ class CallRecord:
         return (
             f"{format_call(self.call)} {self.outcome_text}" if self.outcome_text else format_call(self.call)
         )
-
-
-def name_client(number: int) -> str:
-    return f"client {number + 1}"
 
 
 def takes_result(call: MethodCall) -> bool:

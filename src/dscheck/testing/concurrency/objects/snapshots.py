@@ -42,14 +42,14 @@ from weakref import ReferenceType
 
 from dscheck.common.lexicon.members import ID_WORDS
 from dscheck.common.new_builtins import DICT_TYPES
-from dscheck.testing.concurrency.objects.introspection import (
+from dscheck.testing.concurrency.objects.object_graph import iter_parts
+from dscheck.testing.concurrency.objects.operations import LAST
+from dscheck.testing.scheduling.introspection import (
     get_attributes,
     is_among,
     is_subclass,
     is_under_test,
 )
-from dscheck.testing.concurrency.objects.object_graph import iter_parts
-from dscheck.testing.concurrency.objects.operations import LAST
 
 _ATOMS: Final = (NoneType, bool, int, str, bytes, range)
 _IMMUTABLE: Final = (

@@ -21,7 +21,6 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
-from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import (
     UNREADABLE,
@@ -32,6 +31,7 @@ from dscheck.testing.concurrency.objects.snapshots import (
     Renamed,
     read_public_fields,
 )
+from dscheck.testing.scheduling.introspection import is_among
 
 ITEM: Final = "[...]"
 KEY: Final = ".keys()"

@@ -21,7 +21,6 @@ from functools import partial
 from itertools import product
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import takes_result
 from dscheck.testing.concurrency.search.exploration import Explorer
@@ -38,6 +37,7 @@ from dscheck.testing.concurrency.search.race_kinds import ITEMS_PER_CASE, Check,
 from dscheck.testing.concurrency.search.races import Case
 from dscheck.testing.concurrency.search.statistics import Coverage
 from dscheck.testing.concurrency.search.streams import Stream, Streams
+from dscheck.testing.scheduling.budget import Budget
 
 _Group = list[list[Case]]
 """The cases of two methods, in lists of those whose calls have the same behaviours."""

@@ -27,14 +27,14 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Final
 
-from dscheck.testing.concurrency.budget import Budget, RunTooLong
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import PASS_TIME, ProgramWithSetup
-from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.search.probes import Prefix, Probe, Prober
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import MAX_REPEATS, CallStrategies
 from dscheck.testing.concurrency.search.streams import Stream
+from dscheck.testing.scheduling.budget import Budget, RunTooLong
+from dscheck.testing.scheduling.schedules import Choices
 
 _MAX_FRUITLESS_CALLS: Final = 2
 _SERIES_LIMITS: Final = (12, 140, MAX_REPEATS)

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from dscheck.common.errors import ControlFlow
-from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.checking.outcomes import RaceOutcome
 from dscheck.testing.concurrency.checking.violations import FailedRun
 from dscheck.testing.concurrency.objects.operations import Program, get_setup
+from dscheck.testing.scheduling.budget import Budget
 
 
 class SearchEnded(ControlFlow):

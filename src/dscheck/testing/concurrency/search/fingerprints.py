@@ -49,14 +49,14 @@ from types import (
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.new_builtins import DICT_TYPES
-from dscheck.testing.concurrency.objects.introspection import (
+from dscheck.testing.scheduling.introspection import (
     TEST_TOOLS,
     cache_by_class,
     get_attributes,
     is_among,
 )
-from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.scheduling.patched_locks import PatchedLock
+from dscheck.testing.scheduling.scheduling_points import TraceScope
 
 _MAX_LENGTH: Final = 2_000
 """The limit on the items of all parts together."""

@@ -20,8 +20,6 @@ from itertools import accumulate
 from types import FrameType
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
 from dscheck.testing.concurrency.search.fingerprints import UNNAMED, Fingerprint, Lock
 from dscheck.testing.concurrency.search.footprints import Accesses, Footprint, Point
 from dscheck.testing.concurrency.search.operands import Operands, find_operands
@@ -32,6 +30,8 @@ from dscheck.testing.concurrency.search.pairs import (
     PairChoices,
     Preemption,
 )
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.scheduling_points import SchedulingPoints
 
 _REFLECTIVE_NAMES: Final = frozenset(
     """

@@ -18,11 +18,11 @@ from typing import Final
 from dscheck.common.formatting import plural
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.objects.introspection import is_under_test
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
-from dscheck.testing.concurrency.scheduling.actors import Actor, client_actor, current_actor
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
+from dscheck.testing.scheduling.actors import Actor, client_actor, current_actor
+from dscheck.testing.scheduling.introspection import is_under_test
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import SchedulingPoints
 
 _MAX_FUNCTIONS_SHOWN: Final = 5
 _MAX_RANGES_SHOWN: Final = 4

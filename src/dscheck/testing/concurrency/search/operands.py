@@ -17,10 +17,10 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
-from dscheck.testing.concurrency.bytecode import Kind
-from dscheck.testing.concurrency.outlines import MUTATORS
-from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
 from dscheck.testing.concurrency.search.fingerprints import UNNAMED
+from dscheck.testing.scheduling.bytecode import Kind
+from dscheck.testing.scheduling.outlines import MUTATORS
+from dscheck.testing.scheduling.scheduling_points import SchedulingPoints
 
 _MUTATING: Final = (Kind.CALL, Kind.ITEM_WRITE, Kind.OPERATOR)
 """The kinds of instruction that may change their operands."""

@@ -18,10 +18,10 @@ from threading import get_ident
 from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor, client_actor
-from dscheck.testing.concurrency.scheduling.schedules import GuidedChoices
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks
+from dscheck.testing.scheduling.actors import EVENT, SLEEPER, Actor, client_actor
+from dscheck.testing.scheduling.schedules import GuidedChoices
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 FIRST_CLIENT: Final = client_actor(0)
 SECOND_CLIENT: Final = client_actor(1)

@@ -21,7 +21,6 @@ from typing import Final, NamedTuple
 from dscheck.testing.concurrency.clients import SetupBlockedError
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import (
     PASS_TIME,
     SETTER,
@@ -35,6 +34,7 @@ from dscheck.testing.concurrency.search.footprint_recording import ProbeChoices
 from dscheck.testing.concurrency.search.footprints import Accesses, Footprint
 from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
+from dscheck.testing.scheduling.introspection import is_among
 
 Prefix = tuple[int, ...]
 _PLAIN_RESULTS: Final = (bool, int, list, tuple, dict, set, str)

@@ -13,7 +13,6 @@ from functools import partial
 from itertools import chain, islice
 from typing import Final
 
-from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.oracles import SequentialOracle
 from dscheck.testing.concurrency.checking.outcomes import RaceOutcome, build_outcome
@@ -34,13 +33,14 @@ from dscheck.testing.concurrency.final_state import (
 )
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
 from dscheck.testing.concurrency.objects.variations import Place, Variation
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule, explore_schedules
-from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
 from dscheck.testing.concurrency.search.findings import Finding, Findings
 from dscheck.testing.concurrency.search.lines import LineCoverage
 from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.statistics import CallStatistics
+from dscheck.testing.scheduling.budget import Budget
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.schedules import Choices, Schedule, explore_schedules
+from dscheck.testing.scheduling.virtual_time import HIGH_TIMER_LIMIT
 
 _SPECIFICATION_SECONDS: Final = 2e-3
 _CONFIRMATIONS: Final = 3

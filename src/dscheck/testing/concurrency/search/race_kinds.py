@@ -19,10 +19,8 @@ from itertools import product
 from random import Random
 from typing import Final
 
-from dscheck.testing.concurrency.budget import Budget, Work
 from dscheck.testing.concurrency.checking.repeatability import NondeterminismError
 from dscheck.testing.concurrency.clients import SetupBlockedError
-from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.search.exploration import Explorer
 from dscheck.testing.concurrency.search.footprints import (
     Accesses,
@@ -37,6 +35,8 @@ from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import is_failing
 from dscheck.testing.concurrency.search.races import Case, CaseFailed, Race
 from dscheck.testing.concurrency.search.streams import Stream
+from dscheck.testing.scheduling.budget import Budget, Work
+from dscheck.testing.scheduling.schedules import Choices
 
 Check = Callable[[Case], Stream]
 _RUNS_PER_TURN: Final = 3

@@ -12,11 +12,11 @@ from itertools import groupby
 from typing import NamedTuple
 
 from dscheck.testing.concurrency.objects.equivalence import are_equivalent
-from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.search.findings import ProgramFailed
 from dscheck.testing.concurrency.search.pairs import PairChoices, Preemption
 from dscheck.testing.concurrency.search.probes import Prefix, Prober
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
+from dscheck.testing.scheduling.schedules import Choices
 
 
 class Case(NamedTuple):

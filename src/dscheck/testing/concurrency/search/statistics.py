@@ -14,7 +14,6 @@ from typing import Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission, name_doubt
 from dscheck.common.formatting import plural
-from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import (
     EXIT,
     IN_PLACE_OPERATORS,
@@ -25,6 +24,7 @@ from dscheck.testing.concurrency.objects.operations import (
     takes_result,
 )
 from dscheck.testing.concurrency.objects.variations import Evidence, weigh_evidence
+from dscheck.testing.scheduling.introspection import is_among
 
 _MIN_SCHEDULES: Final = 20
 """A test that runs out of time is undecided below this number; see `is_short`."""

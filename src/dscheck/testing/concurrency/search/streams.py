@@ -24,7 +24,7 @@ from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
 from itertools import count
 
-from dscheck.testing.concurrency.budget import Work
+from dscheck.testing.scheduling.budget import Work
 
 Stream = Iterator[None]
 """A search that yields after every few runs of the code under test. Each yield ends one step."""

@@ -28,7 +28,6 @@ from typing import Any, Final
 from uuid import UUID
 
 from dscheck.common.new_builtins import DICT_TYPES
-from dscheck.testing.concurrency.objects.introspection import get_attributes, is_under_test
 from dscheck.testing.handlers.comparison.effects import Call
 from dscheck.testing.handlers.comparison.values import (
     ENTRY,
@@ -41,6 +40,7 @@ from dscheck.testing.handlers.comparison.values import (
     format_tree,
 )
 from dscheck.testing.handlers.databases.base import Table, parse_json
+from dscheck.testing.scheduling.introspection import get_attributes, is_under_test
 
 __all__ = ["Outcome", "Value", "format_value", "freeze", "freeze_arguments", "is_users_class"]
 

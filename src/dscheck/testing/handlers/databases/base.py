@@ -17,9 +17,9 @@ from typing import Any, ClassVar, Final, Self
 from urllib.parse import unquote, urlsplit
 
 from dscheck.common.simplifications import simplification
-from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.footprints import Footprint, FootprintLog
 from dscheck.testing.open_databases import add_open_database, open_databases
+from dscheck.testing.scheduling.threads import leave_scheduler
 
 SERVER_TIME: Final = (
     r"\b(now|sysdate|unixepoch|\w+_timestamp|localtimestamp|current_(time|date)|cur(time|date)|timeofday)\b"

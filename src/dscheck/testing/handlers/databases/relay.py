@@ -18,11 +18,11 @@ from time import monotonic
 from traceback import print_exception
 from typing import Final, Protocol
 
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store, Trait
 from dscheck.testing.handlers.databases.footprints import UNKNOWN
 from dscheck.testing.handlers.databases.sessions import Request, Session
 from dscheck.testing.handlers.databases.steps import note_request
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 HOST: Final = "127.0.0.1"
 _READ_SIZE: Final = 1 << 16

@@ -15,9 +15,9 @@ from threading import get_ident
 from typing import Protocol
 
 from dscheck.common.errors import ControlFlow
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.footprints import UNKNOWN, Footprint
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 
 class Crashed(ControlFlow):

@@ -14,11 +14,11 @@ from typing import Any, Final
 from unittest.mock import patch
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
-from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
 from dscheck.testing.handlers.databases.relay import HOST, get_relay
 from dscheck.testing.handlers.execution.records import RunRecord
 from dscheck.testing.handlers.programs.program import find_program_at
+from dscheck.testing.scheduling.tasks import ScheduledLoop
+from dscheck.testing.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
 
 _TRANSPORT: Final[Any] = vars(asyncio.selector_events)["_SelectorSocketTransport"]
 

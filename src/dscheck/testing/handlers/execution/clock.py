@@ -15,9 +15,9 @@ from enum import Enum, auto
 from time import sleep, time
 from typing import Final
 
-from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT, VirtualClock
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.relay import get_relay
+from dscheck.testing.scheduling.virtual_time import HIGH_TIMER_LIMIT, VirtualClock
 
 MAX_REAL_SECONDS: Final = 5.0
 """A run really waits for at most this long, which is less than the watchdog allows."""

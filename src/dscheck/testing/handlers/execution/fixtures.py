@@ -26,7 +26,7 @@ from types import MemberDescriptorType, NoneType, SimpleNamespace
 from typing import Any, Final
 from uuid import UUID
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes, is_subclass
+from dscheck.testing.scheduling.introspection import get_attributes, is_subclass
 
 _LEAVES: Final = (NoneType, str, bytes, Number, date, time, timedelta, Enum, UUID, PurePath, range)
 _MUTABLE: Final = (OrderedDict, dict, list, set, deque)

@@ -12,15 +12,15 @@ from functools import partial
 from typing import Any
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import Actor, client_actor, current_actor
-from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
-from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, leave_scheduler
 from dscheck.testing.handlers.comparison.outcomes import format_value, freeze
 from dscheck.testing.handlers.execution.frameworks import close_connections, isolate_sync_calls, read_body
 from dscheck.testing.handlers.execution.records import Fault, Handler, RunRecord
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate
+from dscheck.testing.scheduling.actors import Actor, client_actor, current_actor
+from dscheck.testing.scheduling.call_inputs import CallInputs, current_inputs
+from dscheck.testing.scheduling.tasks import ScheduledLoop
+from dscheck.testing.scheduling.threads import Abandoned, Action, leave_scheduler
 
 
 def add_handlers(record: RunRecord, functions: Sequence[object]) -> list[Handler]:

@@ -18,12 +18,12 @@ from time import monotonic, sleep
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, leave_scheduler
 from dscheck.testing.handlers.databases.relay import Link
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.requests import can_run
 from dscheck.testing.handlers.programs.program import Program, running_programs, wait_until_idle
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.threads import ScheduledThread, leave_scheduler
 
 PATIENCE_SECONDS: Final = 5.0
 """If nothing can run, a program that seems idle gets this long to answer."""

@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.actors import Actor
-from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import SERVER_TIME, Store, Trait
 from dscheck.testing.handlers.databases.footprints import NOTHING, Footprint
 from dscheck.testing.handlers.execution.segments import Segment
 from dscheck.testing.handlers.programs.program import Program
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.call_inputs import CallInputs
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 _SERVER_TIME: Final = re.compile(SERVER_TIME, re.IGNORECASE)
 

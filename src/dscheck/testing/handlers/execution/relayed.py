@@ -19,14 +19,14 @@ from functools import partial
 from time import sleep
 from typing import Final
 
-from dscheck.testing.concurrency.scheduling.gated_threads import GatedThread
-from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling.threads import Abandoned, Action, ScheduledThread
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.relay import Link, get_relay
 from dscheck.testing.handlers.databases.steps import Crashed, ReplyLost
 from dscheck.testing.handlers.execution.proxy_threads import run_in_thread
 from dscheck.testing.handlers.execution.requests import RequestScheduler, can_run
+from dscheck.testing.scheduling.gated_threads import GatedThread
+from dscheck.testing.scheduling.patched_locks import PatchedLock
+from dscheck.testing.scheduling.threads import Abandoned, Action, ScheduledThread
 
 _OUTSIDE_POLLS: Final = 500
 _OUTSIDE_POLL_SECONDS: Final = 0.002

@@ -18,17 +18,6 @@ from threading import get_ident
 from typing import Any, Final, NoReturn
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
-from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package
-from dscheck.testing.concurrency.scheduling.threads import (
-    Abandoned,
-    ScheduledThread,
-    ThreadScheduler,
-    never,
-)
-from dscheck.testing.concurrency.scheduling.watchdog import raise_in
 from dscheck.testing.handlers.databases.base import Store
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.relay import get_relay
@@ -44,6 +33,17 @@ from dscheck.testing.handlers.execution.segments import (
     SegmentLog,
 )
 from dscheck.testing.handlers.execution.source_lines import list_call_sites, list_frames, locate
+from dscheck.testing.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import TraceScope
+from dscheck.testing.scheduling.stack_frames import NOT_UNDER_TEST, get_package
+from dscheck.testing.scheduling.threads import (
+    Abandoned,
+    ScheduledThread,
+    ThreadScheduler,
+    never,
+)
+from dscheck.testing.scheduling.watchdog import raise_in
 
 _MAX_REQUESTS: Final = 20_000
 _MAX_REFUSALS: Final = 10

@@ -21,18 +21,6 @@ from typing import Any, ClassVar, Final
 from unittest import SkipTest
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import Actor, current_actor
-from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
-from dscheck.testing.concurrency.scheduling.patching import Patcher
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, replace_running_loop
-from dscheck.testing.concurrency.scheduling.threads import (
-    Abandoned,
-    ScheduledThread,
-    ThreadScheduler,
-    leave_scheduler,
-)
 from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
 from dscheck.testing.handlers.comparison.effects import Call
 from dscheck.testing.handlers.comparison.outcomes import Outcome
@@ -60,6 +48,18 @@ from dscheck.testing.handlers.execution.socket_reads import schedule_socket_read
 from dscheck.testing.handlers.execution.source_lines import list_frames, locate, locate_line
 from dscheck.testing.handlers.options import InterleavingOptions
 from dscheck.testing.handlers.programs.program import Program, running_programs
+from dscheck.testing.scheduling.actors import Actor, current_actor
+from dscheck.testing.scheduling.call_inputs import CallInputs, current_inputs
+from dscheck.testing.scheduling.patching import Patcher
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import TraceScope
+from dscheck.testing.scheduling.tasks import ScheduledLoop, replace_running_loop
+from dscheck.testing.scheduling.threads import (
+    Abandoned,
+    ScheduledThread,
+    ThreadScheduler,
+    leave_scheduler,
+)
 
 BODY_LABEL: Final = "the test"
 _MAX_NOMINAL_SECONDS: Final = 20.0

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final
 
-from dscheck.testing.concurrency.scheduling.actors import Actor, Role
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
+from dscheck.testing.scheduling.actors import Actor, Role
 
 DISTANT_SECONDS: Final = 50
 DISTANT_TIMER: Final = Actor(Role.SLEEPER, 1)

@@ -17,15 +17,15 @@ from threading import get_ident
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.scheduling.actors import FACTORY, Role
-from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop, get_actor, get_task, is_asyncio_sleep
-from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, never
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.polling import SPIN_SECONDS
 from dscheck.testing.handlers.execution.relayed import RelayScheduler
 from dscheck.testing.handlers.execution.requests import always
 from dscheck.testing.handlers.execution.segments import DISTANT_SECONDS
 from dscheck.testing.handlers.programs.program import find_program_at
+from dscheck.testing.scheduling.actors import FACTORY, Role
+from dscheck.testing.scheduling.tasks import ScheduledLoop, get_actor, get_task, is_asyncio_sleep
+from dscheck.testing.scheduling.threads import Abandoned, ScheduledThread, never
 
 _SPIN_YIELDS: Final = 50
 """After this many calls of `sleep(0)` without a wait, tasks count as polling, and requests get their turn."""

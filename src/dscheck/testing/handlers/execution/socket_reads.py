@@ -14,10 +14,10 @@ from select import select
 from typing import Any
 from unittest.mock import patch
 
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.execution.programs import ProgramScheduler
 from dscheck.testing.handlers.programs.program import Program, find_program_at, running_programs
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 
 @contextmanager

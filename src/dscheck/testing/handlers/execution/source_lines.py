@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from dscheck.common.user_frames import is_user_code
 from dscheck.testing.concurrency.checking.interleaving import shorten_path
-from dscheck.testing.concurrency.scheduling.stack_frames import NOT_UNDER_TEST, get_package, iter_task_frames
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.scheduling.stack_frames import NOT_UNDER_TEST, get_package, iter_task_frames
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 _DRIVERS: Final = {
     *(

@@ -13,9 +13,9 @@ from typing import Final
 from dscheck.common.launching.access import Access, Paths, Variables
 from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.processes import wait_until
-from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.execution.run import Run
 from dscheck.testing.handlers.programs.program import DEFAULT_MAX_SLEEP, Program, ProgramFailed, Words
+from dscheck.testing.scheduling.threads import leave_scheduler
 
 _RECORD_RESULT: Final = '"$@" >"$0/output"; echo $? >"$0/new"; mv "$0/new" "$0/status"'
 _POLL_SECONDS: Final = 0.002

@@ -20,10 +20,10 @@ from dscheck.common.launching.access import Access, Paths, Variables
 from dscheck.common.launching.denials import explain_denied_write
 from dscheck.common.launching.sandbox import Sandbox
 from dscheck.recording.processes import Server, split_command
-from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.relay import get_relay
 from dscheck.testing.handlers.programs.idleness import IdlenessProbe
 from dscheck.testing.handlers.programs.sockets import Sockets, list_sockets
+from dscheck.testing.scheduling.threads import leave_scheduler
 
 DEFAULT_MAX_SLEEP: Final = 0.1
 POLL_SECONDS: Final = 0.0002

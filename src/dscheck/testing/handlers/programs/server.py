@@ -18,7 +18,6 @@ from dscheck.common.launching.access import Paths, Variables
 from dscheck.recording.log_errors import find_error_line, quote_fatal_error
 from dscheck.recording.processes import find_free_port, get_start_timeout, wait_until
 from dscheck.recording.systems.port_variable import PORT_VARIABLE, expand_port
-from dscheck.testing.concurrency.scheduling.threads import leave_scheduler
 from dscheck.testing.handlers.databases.relay import HOST
 from dscheck.testing.handlers.execution.run import Run
 from dscheck.testing.handlers.programs.program import (
@@ -28,6 +27,7 @@ from dscheck.testing.handlers.programs.program import (
     Words,
     wait_until_idle,
 )
+from dscheck.testing.scheduling.threads import leave_scheduler
 
 _PATH_CHARACTERS: Final = "%/?&=:;,+@!$'()*[]"
 """These are not escaped in a path."""

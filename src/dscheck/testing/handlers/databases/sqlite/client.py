@@ -13,7 +13,6 @@ from threading import get_ident
 from typing import Any, Final
 from weakref import WeakSet
 
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 from dscheck.testing.handlers.databases.base import Store, Trait
 from dscheck.testing.handlers.databases.footprints import NOTHING, UNKNOWN, Footprint
 from dscheck.testing.handlers.databases.sqlite.footprints import FILE_LOCK, find_footprint
@@ -26,6 +25,7 @@ from dscheck.testing.handlers.databases.sqlite.locks import (
 )
 from dscheck.testing.handlers.databases.sqlite.statements import Kind, classify
 from dscheck.testing.handlers.databases.steps import ReplyLost, Step, StepScheduler, begin_step, note_request
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 _CURSOR_REMEDY: Final = (
     "get cursors from connection.cursor() or connection.cursor(YourClass), and in a subclass, call "

@@ -24,7 +24,7 @@ from types import CodeType
 from typing import Final
 
 from dscheck.common.syntax import is_definition_of, parse_text
-from dscheck.testing.concurrency.bytecode import Instruction, Kind, Position, list_instructions
+from dscheck.testing.scheduling.bytecode import Instruction, Kind, Position, list_instructions
 
 MUTATORS: Final = frozenset(
     name

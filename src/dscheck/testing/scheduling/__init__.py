@@ -1,5 +1,11 @@
 """Deterministic schedulers for threads and asyncio tasks, and the replacements for locks and clocks.
 
+Both race checkers, `concurrency/` and `handlers/`, run the user's code with them.
+
+* `introspection`: inspects objects without running their code.
+* `bytecode`, `outlines`: what the code of a function shows, on any version of Python.
+* `budget`: counts work instead of time.
+* `module_state`: undoes lazy initialization after each run.
 * `actors`: the identities of clients and threads.
 * `schedules`: the choices of a run, and their preemption-bounded search.
 * `scheduling_points`: the instructions before which threads may switch.
@@ -16,9 +22,9 @@
 
 Terms:
 
+* Code is *under test* unless it belongs to the standard library or to a test tool.
 * A *scheduling point* (a `step` in the code) is a place at which the running thread may be preempted.
-  *Traced*
-  code is followed with `sys.settrace`, and has such points; a call of any other code is atomic.
+  *Traced* code is followed with `sys.settrace`, and has such points; a call of any other code is atomic.
 * Wherever several things could run, the scheduler makes a *choice* among numbered options. Option 0 is the
   default, which keeps the current thread running if it can. A *schedule* lists the deviations from it.
 * A *timer* is a sleep or a timeout. A sleep may end at any moment. A timeout expires when nothing else can

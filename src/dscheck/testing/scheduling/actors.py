@@ -10,8 +10,6 @@ from contextvars import ContextVar
 from enum import IntEnum, auto
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.objects.operations import name_client
-
 
 class Role(IntEnum):  # unlike an Enum, it is hashed without running Python code
     CLIENT = auto()
@@ -45,3 +43,7 @@ current_actor: Final[ContextVar[Actor]] = ContextVar("current_actor", default=FA
 
 def client_actor(number: int) -> Actor:
     return Actor(Role.CLIENT, number)
+
+
+def name_client(number: int) -> str:
+    return f"client {number + 1}"

@@ -25,13 +25,13 @@ from functools import partial
 from types import BuiltinFunctionType, ModuleType
 from typing import Any
 
-from dscheck.testing.concurrency.objects.introspection import is_among
-from dscheck.testing.concurrency.scheduling.bindings import MAX_CONTAINER_SIZE, Setter, iter_bindings
-from dscheck.testing.concurrency.scheduling.own_threads import METHOD_PATCHES, start_function
-from dscheck.testing.concurrency.scheduling.patched_clocks import build_function_patches, patch_datetime
-from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
-from dscheck.testing.concurrency.scheduling.scheduling_points import is_library_file
-from dscheck.testing.concurrency.scheduling.tasks import create_event_loop
+from dscheck.testing.scheduling.bindings import MAX_CONTAINER_SIZE, Setter, iter_bindings
+from dscheck.testing.scheduling.introspection import is_among
+from dscheck.testing.scheduling.own_threads import METHOD_PATCHES, start_function
+from dscheck.testing.scheduling.patched_clocks import build_function_patches, patch_datetime
+from dscheck.testing.scheduling.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
+from dscheck.testing.scheduling.scheduling_points import is_library_file
+from dscheck.testing.scheduling.tasks import create_event_loop
 
 
 @contextmanager

@@ -16,9 +16,8 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.budget import CodeLocation
-from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
-from dscheck.testing.concurrency.objects.module_state import ModuleState
+from dscheck.testing.scheduling.budget import CodeLocation
+from dscheck.testing.scheduling.introspection import TEST_TOOLS
 
 NOT_UNDER_TEST: Final = TEST_TOOLS | sys.stdlib_module_names
 _RUN_PACKAGE: Final = "dscheck.testing.concurrency.execution."
@@ -28,7 +27,7 @@ _HANDLER_CALLERS: Final = (
     "dscheck.testing.handlers.execution.group",
 )
 """These modules call the body and the handlers of `@interleavings`, which also call back into them."""
-_SCHEDULER_MODULES: Final = (_RUN_PACKAGE, "dscheck.testing.concurrency.scheduling.", ModuleState.__module__)
+_SCHEDULER_MODULES: Final = (_RUN_PACKAGE, "dscheck.testing.scheduling.")
 _CALLERS_OF_TESTED_CODE: Final = ("run_traced", "run_handle")
 
 

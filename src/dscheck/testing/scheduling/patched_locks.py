@@ -15,8 +15,8 @@ from collections.abc import Callable
 from threading import Condition, get_ident
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import is_among
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.scheduling.introspection import is_among
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 
 class PatchedLock:

@@ -20,9 +20,9 @@ from collections import deque
 from types import FrameType, ModuleType, WrapperDescriptorType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes
-from dscheck.testing.concurrency.outlines import Outline
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.introspection import get_attributes
+from dscheck.testing.scheduling.outlines import Outline
 
 _PLAIN_MODULES: Final = frozenset(
     {"builtins", "collections", "itertools", "functools", "datetime", "types", "weakref", "re", "_thread"}

@@ -21,9 +21,9 @@ from time import monotonic, process_time
 from types import FrameType
 from typing import Final, NoReturn
 
-from dscheck.testing.concurrency.budget import RunTooLong, Work
-from dscheck.testing.concurrency.scheduling.stack_frames import find_location, is_interruptible
-from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
+from dscheck.testing.scheduling.budget import RunTooLong, Work
+from dscheck.testing.scheduling.stack_frames import find_location, is_interruptible
+from dscheck.testing.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
 
 _INTERVAL_SECONDS: Final = 0.05
 _IDLE_SHARE: Final = 0.1

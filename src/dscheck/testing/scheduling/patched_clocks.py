@@ -20,9 +20,9 @@ from math import ceil
 from threading import get_ident
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.call_inputs import current_inputs
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, never
-from dscheck.testing.concurrency.scheduling.virtual_time import MONOTONIC_ORIGIN
+from dscheck.testing.scheduling.call_inputs import current_inputs
+from dscheck.testing.scheduling.threads import ScheduledThread, never
+from dscheck.testing.scheduling.virtual_time import MONOTONIC_ORIGIN
 
 _SEEDING_FUNCTIONS: Final = ("seed", "getstate", "setstate")
 

@@ -40,8 +40,8 @@ from math import inf
 from threading import get_ident
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor, Role, current_actor
-from dscheck.testing.concurrency.scheduling.threads import (
+from dscheck.testing.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor, Role, current_actor
+from dscheck.testing.scheduling.threads import (
     Abandoned,
     Action,
     ScheduledThread,
@@ -49,7 +49,7 @@ from dscheck.testing.concurrency.scheduling.threads import (
     never,
     run_traced,
 )
-from dscheck.testing.concurrency.scheduling.virtual_time import MONOTONIC_ORIGIN
+from dscheck.testing.scheduling.virtual_time import MONOTONIC_ORIGIN
 
 _STEPS_PER_TIMER: Final = 10
 """Tasks that spin are limited like timers, with this many callbacks counting as one timer."""

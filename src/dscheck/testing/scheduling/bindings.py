@@ -18,7 +18,7 @@ from functools import partial
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
+from dscheck.testing.scheduling.introspection import get_attributes, is_among
 
 Setter = Callable[[str, Any], None]
 _Bindings = tuple[Setter, Iterable[tuple[str, Any]]]

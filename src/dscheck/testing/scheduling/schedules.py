@@ -24,11 +24,10 @@ from itertools import islice
 from math import inf
 from random import Random
 from types import FrameType
-from typing import Final
+from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
-from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
+from dscheck.testing.scheduling.actors import EVENT, FACTORY, SLEEPER, Actor
+from dscheck.testing.scheduling.scheduling_points import SchedulingPoints
 
 Schedule = tuple[tuple[int, int], ...]
 """The deviations from the default scheduler: pairs of a choice's index and the option to take there."""
@@ -54,12 +53,13 @@ class Choices:
     def __init__(self, schedule: Schedule = ()) -> None:
         self.schedule = schedule
         self.option_counts: list[int] = []
-        self.operations: Sequence[CallRecord] = ()
+        self.operations: Sequence[Any] = ()
+        """The race checker's records of the calls so far. Only subclasses read them."""
         self.current = FACTORY
         """The actor that ran last. The scheduler sets it before a choice among actors."""
         self._deviations = dict(schedule)
 
-    def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
+    def start(self, instance: object, operations: Sequence[Any]) -> None:
         """Receive the shared object, and the growing list of the run's calls, before the clients start."""
         del instance
         self.operations = operations

@@ -24,7 +24,7 @@ import time
 from math import ceil
 from typing import Final
 
-from dscheck.testing.concurrency.scheduling.call_inputs import Site, current_inputs, find_site
+from dscheck.testing.scheduling.call_inputs import Site, current_inputs, find_site
 
 TIMER_LIMIT: Final = 25
 HIGH_TIMER_LIMIT: Final = 1_000

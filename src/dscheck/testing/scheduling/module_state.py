@@ -25,7 +25,7 @@ import logging
 import sys
 import threading
 from collections import Counter, OrderedDict, UserDict, UserList, defaultdict, deque
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from enum import Enum
 from functools import cache, cached_property, partial
@@ -42,13 +42,15 @@ from types import (
 from typing import Any, Final
 from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
-from dscheck.testing.concurrency.objects.introspection import (
+from dscheck.testing.scheduling.introspection import (
     get_attributes,
     is_among,
     is_subclass,
     is_under_test,
 )
-from dscheck.testing.concurrency.objects.operations import Program
+
+_Program = Sequence[Sequence[Any]]
+"""The calls of each client."""
 
 _MISSING: Final = object()
 _BASE_CONTAINERS: Final = (dict, list, set, deque)
@@ -232,7 +234,7 @@ class ModuleState:
         """For each variable undone after the latest run: its label, and a function that redoes it."""
         self._variables: dict[tuple[int, str], _Variable] = {}
         """The watched variables, by the id of their owner and their name."""
-        self._programs: dict[bool, dict[str, Program]] = {False: {}, True: {}}
+        self._programs: dict[bool, dict[str, _Program]] = {False: {}, True: {}}
         """Some of the programs whose first uses were undone, by their text.
 
         The outer key is True if the clients are asyncio tasks, and False if they are threads.
@@ -290,7 +292,7 @@ class ModuleState:
             for holder, inner, item in _iter_attributes(value):
                 self._watch_variable(holder, inner, label, item, depth + 1)
 
-    def note_program(self, program: Program, are_tasks: bool) -> None:
+    def note_program(self, program: _Program, are_tasks: bool) -> None:
         if self._last_undo:
             programs = self._programs[are_tasks]
             calls = {repr(call) for client in program for call in client}
@@ -298,7 +300,7 @@ class ModuleState:
                 programs[repr(program)] = program
                 self._calls |= calls
 
-    def stop_undoing(self) -> dict[bool, list[Program]]:
+    def stop_undoing(self) -> dict[bool, list[_Program]]:
         """Keep all later changes, and return programs whose runs will make the undone first uses again."""
         self._is_undoing = False
         return {are_tasks: list(programs.values()) for are_tasks, programs in self._programs.items()}

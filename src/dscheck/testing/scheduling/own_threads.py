@@ -19,9 +19,9 @@ from multiprocessing.synchronize import SemLock
 from threading import Thread, get_ident
 from typing import Any, Final
 
-from dscheck.testing.concurrency.scheduling.actors import current_actor
-from dscheck.testing.concurrency.scheduling.patched_locks import bind_semaphore
-from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
+from dscheck.testing.scheduling.actors import current_actor
+from dscheck.testing.scheduling.patched_locks import bind_semaphore
+from dscheck.testing.scheduling.threads import ScheduledThread
 
 _SCHEDULED: Final = "_dscheck_thread"
 """The attribute of a `Thread` that holds the scheduled thread which runs in its place."""

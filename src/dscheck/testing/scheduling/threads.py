@@ -33,21 +33,21 @@ from types import FrameType
 from typing import Any, Final, NoReturn
 
 from dscheck.common.errors import ControlFlow
-from dscheck.testing.concurrency.budget import RunTooLong, convert_steps
-from dscheck.testing.concurrency.scheduling.actors import EVENT, SLEEPER, Actor, Role, current_actor
-from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.gated_threads import GatedThread
-from dscheck.testing.concurrency.scheduling.gil import SwitchLog
-from dscheck.testing.concurrency.scheduling.long_calls import (
+from dscheck.testing.scheduling.actors import EVENT, SLEEPER, Actor, Role, current_actor
+from dscheck.testing.scheduling.budget import RunTooLong, convert_steps
+from dscheck.testing.scheduling.executed_lines import ExecutedLine
+from dscheck.testing.scheduling.gated_threads import GatedThread
+from dscheck.testing.scheduling.gil import SwitchLog
+from dscheck.testing.scheduling.long_calls import (
     LONG_CALL_STEPS,
     SLICE_LINES,
     DescribeState,
     LongCall,
 )
-from dscheck.testing.concurrency.scheduling.schedules import Choices
-from dscheck.testing.concurrency.scheduling.scheduling_points import ATOMIC_FUNCTIONS, TraceScope
-from dscheck.testing.concurrency.scheduling.stack_frames import find_location, get_package
-from dscheck.testing.concurrency.scheduling.virtual_time import VirtualClock
+from dscheck.testing.scheduling.schedules import Choices
+from dscheck.testing.scheduling.scheduling_points import ATOMIC_FUNCTIONS, TraceScope
+from dscheck.testing.scheduling.stack_frames import find_location, get_package
+from dscheck.testing.scheduling.virtual_time import VirtualClock
 
 _UNWIND_SECONDS: Final = 1.0
 """The real time for which the test waits for a thread of a run that is over."""

@@ -24,11 +24,11 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.user_frames import library_folders
-from dscheck.testing.concurrency.bytecode import Kind
-from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
-from dscheck.testing.concurrency.objects.module_state import ModuleState
-from dscheck.testing.concurrency.outlines import build_outline
-from dscheck.testing.concurrency.scheduling.stack_frames import get_package
+from dscheck.testing.scheduling.bytecode import Kind
+from dscheck.testing.scheduling.introspection import TEST_TOOLS
+from dscheck.testing.scheduling.module_state import ModuleState
+from dscheck.testing.scheduling.outlines import build_outline
+from dscheck.testing.scheduling.stack_frames import get_package
 
 _LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
 

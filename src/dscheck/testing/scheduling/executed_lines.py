@@ -12,8 +12,8 @@ from __future__ import annotations
 from types import FrameType
 from typing import NamedTuple
 
-from dscheck.testing.concurrency.outlines import Outline
-from dscheck.testing.concurrency.scheduling.actors import Actor
+from dscheck.testing.scheduling.actors import Actor
+from dscheck.testing.scheduling.outlines import Outline
 
 
 class Access(NamedTuple):
