@@ -311,7 +311,7 @@ def test_no_dead_definitions() -> None:
             if owner and not node.name.startswith("_"):
                 elsewhere += used_outside[node.name]
             registered = bool(get_decorators(node) - NON_REGISTERING_DECORATORS)
-            special = node.name.startswith(("__", "_repr_", "pytest_")) or path.name == "moved.py"
+            special = node.name.startswith(("__", "_repr_", "pytest_"))
             if not (elsewhere or registered or special or is_inherited(node.name, owner)):
                 dead.append(f"{format_location(path, node.lineno)} {node.name}")
     assert_no_violations(dead)

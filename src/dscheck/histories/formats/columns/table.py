@@ -11,7 +11,6 @@ A table is immutable: the stages of `reading.read_table` refine it with `with_ro
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -20,11 +19,10 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.formatting import plural
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.cells import is_error, parse_outcome
 from dscheck.histories.formats.columns.fields import Field
-from dscheck.histories.formats.columns.functions import Functions, returns_value
+from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles, strip_units
 from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.parsing.intervals import Clock
@@ -34,7 +32,6 @@ from dscheck.histories.history import FAIL, INFO
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes, Values
 from dscheck.histories.vocabulary import current_vocabulary
-from dscheck.specifications.meanings import list_names
 
 COLUMNS_FIX: Final = "name the columns with {columns=process=client,function=op}"
 OPERATION_ROLES: Final = ("process", "function", "key", "argument", "result", "value")
@@ -278,18 +275,3 @@ class Table:
     def durations(self) -> tuple[Times, Times]:
         """Return lower and upper bounds of the rounded durations in ns, with NEVER for empty cells."""
         return self.clock.durations.shortest, self.clock.durations.longest
-
-
-def describe_missing_results(functions: Iterable[str]) -> list[str]:
-    """Return one sentence per function, given the function of each call that has no result."""
-    counts = Counter(functions)
-    return [
-        f"{plural(count, name)} without a result, which {'proves' if count == 1 else 'prove'} nothing; where "
-        "nothing was found, write null"
-        for name, count in counts.items()
-    ]
-
-
-# Released constants that dscheck itself does not use.
-FINDING: Final = list_names(returns_value)
-READING: Final = list_names(lambda function: function.value_is_result)

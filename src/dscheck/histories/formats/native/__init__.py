@@ -33,7 +33,6 @@ from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
 from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import pair_marked_faults
-from dscheck.histories.formats.detection import score_native
 from dscheck.histories.formats.encoding import format_json, from_json
 from dscheck.histories.formats.engine_columns import (
     Columns,
@@ -220,4 +219,4 @@ def _check_processes(history: History, columns: Columns) -> None:
         raise HistoryError(problem, file=history.name, line=int(history.line[row]))
 
 
-__all__ = ["CHECKED", "NAME", "SUMMARY", "read", "read_many", "score_native", "write"]
+__all__ = ["CHECKED", "NAME", "SUMMARY", "read", "read_many", "write"]
