@@ -8,16 +8,20 @@ the file has the same verdict.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
+from dscheck.common.account import Account, Doubt
 from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, undecided_if_violated
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import OK, Finding, History, NodeFailure
+from dscheck.histories.setup_doubts import find_setup_doubt
 from dscheck.histories.values import NIL
 
 CRASH_FREE: Final = "crash-free"
@@ -30,7 +34,26 @@ VALID_RESULTS: Final = "valid-results"
 _MAX_SHOWN_UPDATES: Final = 19
 
 
-def report_finding(history: History, datatype: str, finding: Finding) -> LevelResult:
+def report_run(history: History, datatype: str, account: Account) -> list[LevelResult]:
+    """Return a result for each finding, and one for all failed nodes."""
+    seen: list[tuple[LevelResult, Sequence[Finding | NodeFailure]]] = [
+        (_report_finding(history, datatype, finding), [finding]) for finding in history.metadata.findings
+    ]
+    if failures := history.metadata.node_failures:
+        seen.append((_report_node_failures(failures), failures))
+    doubt = find_setup_doubt(account)
+    return [_question(result, events, doubt) if doubt else result for result, events in seen]
+
+
+def _question(result: LevelResult, events: Sequence[Finding | NodeFailure], doubt: Doubt) -> LevelResult:
+    seen = "; ".join(event.sentence.partition("\n")[0] for event in events)
+    question = f"{seen}, but {doubt.reason}"
+    remedy = f"if that is not the cause, {format_option('accept', doubt.name)} makes this a violation"
+    undecided = undecided_if_violated(result, f"{question}; {remedy}")
+    return replace(undecided, question=question, question_remedy=remedy)
+
+
+def _report_finding(history: History, datatype: str, finding: Finding) -> LevelResult:
     if finding.level == VALID_RESULTS:
         witness = _build_witness(history, datatype, finding.sentence)
         anomaly = Anomaly(name=f"not {VALID_RESULTS}", everyday="wrong result", witness=witness)
@@ -67,7 +90,7 @@ def _build_witness(history: History, datatype: str, sentence: str) -> Witness:
     return Witness(operations=tuple(sorted({*updates, last})), sentence=sentence, impossible=(last,))
 
 
-def report_node_failures(failures: Sequence[NodeFailure]) -> LevelResult:
+def _report_node_failures(failures: Sequence[NodeFailure]) -> LevelResult:
     """Return the result for the nodes of a recorded run that exited by themselves, or did not come back."""
     first, *others = failures
     log = [f"log: {line}" for line in first.log.splitlines()] or ["its log is empty"]

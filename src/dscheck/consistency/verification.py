@@ -26,7 +26,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.doubts.vacuity import build_account, doubt_untested_levels
-from dscheck.consistency.findings import report_finding, report_node_failures
+from dscheck.consistency.findings import report_run
 from dscheck.consistency.interpretation.excerpts import EXCERPT_CONDITION, assumes_no_hidden_calls
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
@@ -128,15 +128,14 @@ class Verification(Outcome):
 
     def _add_violations_of_run(self) -> None:
         """Add what was found during the recording, such as a node that crashed, as violated levels."""
-        metadata = self.history.metadata
-        violations = [report_finding(self.history, self.datatype, finding) for finding in metadata.findings]
-        if metadata.node_failures:
-            violations.append(report_node_failures(metadata.node_failures))
-        for violated in violations:
-            others = [result for result in self.level_results if result.level != violated.level]
-            self._set("level_results", (*others, violated))
-            for name in ("requested_levels", "weakest_violated"):
-                self._set(name, tuple(dict.fromkeys((*getattr(self, name), violated.level))))
+        for seen in report_run(self.history, self.datatype, self.history.account + self.account):
+            self._set("requested_levels", tuple(dict.fromkeys((*self.requested_levels, seen.level))))
+            if seen.verdict is Verdict.VIOLATED:
+                self._set("weakest_violated", tuple(dict.fromkeys((*self.weakest_violated, seen.level))))
+            elif any(result.level == seen.level for result in self.filter_by_verdict(Verdict.VIOLATED)):
+                continue  # the operations alone violate that level
+            others = [result for result in self.level_results if result.level != seen.level]
+            self._set("level_results", (*others, seen))
 
     def _complete_account(self) -> None:
         account = self.account

@@ -16,6 +16,7 @@
     accounting           records guesses and omissions in the history's account
     remedies             the kinds of remedy that later stages distinguish
     alternatives         attaches alternative readings; `stored_readings` turns them into plain data
+    setup_doubts         the doubts that the setup of a recorded run has caused its failures
     unused_columns/      finds ignored data that may matter
     not_found            detects errors that may mean "not found"
     absent_words         finds words that stand for nil; `placeholders` suspects more in a table

@@ -14,7 +14,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from dscheck.common.account import Doubt
 from dscheck.common.text import remove_colours
+from dscheck.histories.setup_doubts import MISSING_PACKAGE
 
 _FATAL: Final = re.compile(
     r"\b(FATAL|PANIC|CRITICAL|EMERG)\b|(?i:^(fatal|panic)\b|\[(fatal|panic)\]|level\W+(fatal|panic)\b)"
@@ -34,24 +36,25 @@ _MISSING_CODE: Final = re.compile(
     r"|cannot load such file -- |error while loading shared libraries: "
 )
 """The words of Python, Node.js, Java, Ruby and the dynamic linker."""
-MISSING_CODE_REMEDY: Final = "install that package where the program looks for it"
 _LINES_AFTER_FATAL: Final = 200
 """A program that has logged so many lines since a fatal error has survived it. Indented ones do not count."""
 _LINES_AFTER_EXCEPTION: Final = 10
 
 
-def find_missing_code(log: str) -> str:
-    """Return the line of a fatal error if it says that a package is not installed, which is no anomaly.
+def doubt_missing_package(program: str, log: str) -> Doubt | None:
+    """Return a doubt if the fatal error of a log says that a package is not installed, which is no anomaly.
 
-    >>> find_missing_code("ModuleNotFoundError: No module named 'redis'")
-    "ModuleNotFoundError: No module named 'redis'"
-    >>> find_missing_code("ModuleNotFoundError: No module named 'ujson'\\nKeyError: 7")
-    ''
+    >>> doubt_missing_package("api", "ModuleNotFoundError: No module named 'redis'").reason
+    "api lacks a package (ModuleNotFoundError: No module named 'redis')"
+    >>> doubt_missing_package("api", "ModuleNotFoundError: No module named 'ujson'\\nKeyError: 7")
     """
     lines = remove_colours(log).splitlines()
     fatal = find_fatal_line(lines)
     line = lines[-1 if fatal is None else fatal] if lines else ""
-    return line.strip() if _MISSING_CODE.search(line) else ""
+    if not _MISSING_CODE.search(line):
+        return None
+    remedy = "install that package where the program looks for it"
+    return Doubt(f"{program} lacks a package ({line.strip()})", remedy, name=MISSING_PACKAGE)
 
 
 def find_error_line(output: str, *, last: bool = False) -> str:

@@ -34,7 +34,7 @@ from dscheck.common.launching.sandbox import Sandbox, Started
 from dscheck.common.launching.supervisor import children, descendants, parent_of
 from dscheck.common.option_names import format_option
 from dscheck.recording.assertion_files import OUTPUT_VARIABLE, current_files
-from dscheck.recording.log_errors import find_error_line, quote_fatal_error
+from dscheck.recording.log_errors import doubt_missing_package, find_error_line, quote_fatal_error
 from dscheck.recording.network.host_names import HOSTS_FILE, write_hosts_file
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.node_commands import CommandResult, NodeCommands, Unfinished
@@ -383,10 +383,16 @@ def describe_denied_writes(servers: Sequence[Server]) -> list[str]:
     return list(dict.fromkeys(filter(None, map(Server._describe_denied_write, servers))))
 
 
-def doubt_restarting_servers(servers: Sequence[Server]) -> Iterator[Doubt]:
+def doubt_missing_packages(servers: Sequence[Server]) -> Iterator[Doubt]:
+    """Yield a doubt for each server that has failed for lack of a package, whether it restarts or not."""
     for server in servers:
-        if server._role_options.restarts:
-            yield from doubt_missing_code(server._role_options.node_name, server.read_log())
+        name = server._role_options.node_name or server._log.stem
+        if not server._log.is_file():
+            continue
+        if server.describe_failure() and (doubt := doubt_missing_package(name, server.read_log())):
+            yield doubt
+        elif server._role_options.restarts:
+            yield from doubt_missing_code(name, server.read_log())
 
 
 def describe_private_files(servers: Sequence[Server]) -> list[str]:

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from dscheck.common.account import Doubt
 from dscheck.recording.assertion_files import EXIT_EVENT, OUTPUT_VARIABLE
-from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
+from dscheck.recording.log_errors import doubt_missing_package
 from dscheck.recording.network.host_names import HostNames
 
 IDLE_COMMAND: Final = ("sleep", "100000000")
@@ -64,8 +64,8 @@ def list_exited_logs(log: str) -> list[str]:
 
 def doubt_missing_code(name: str, log: str) -> Iterator[Doubt]:
     """Yield a doubt if a restarting command has last failed for lack of a package, and so may never work."""
-    if (lives := list_exited_logs(log)) and (line := find_missing_code(lives[-1])):
-        yield Doubt(f"{name} lacks a package ({line})", MISSING_CODE_REMEDY, name="missing-package")
+    if (lives := list_exited_logs(log)) and (doubt := doubt_missing_package(name, lives[-1])):
+        yield doubt
 
 
 def remove_exits(log: str) -> str:

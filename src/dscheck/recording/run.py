@@ -36,6 +36,7 @@ from dscheck.harness.run import Harness
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
+from dscheck.histories.setup_doubts import DENIED_WRITE, find_setup_doubt
 from dscheck.recording import load as real_load
 from dscheck.recording.accounting import (
     build_account,
@@ -60,14 +61,13 @@ from dscheck.recording.faults import (
 )
 from dscheck.recording.health import count_nodes, is_users_server, name_nodes
 from dscheck.recording.load import RealLoad
-from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
 from dscheck.recording.lookup import format_source, locate_source
 from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
 from dscheck.recording.processes import (
     describe_denied_writes,
     describe_private_files,
-    doubt_restarting_servers,
+    doubt_missing_packages,
     get_start_timeout,
     limit_starts,
     wait_until,
@@ -241,7 +241,8 @@ class Run:
                     **outcome,
                 }
                 (folder / _METADATA_FILE).write_text(json.dumps(metadata, indent=2) + "\n", "utf-8")
-        if raise_on_violation and (violations := [*outcome[FINDINGS], *outcome[NODE_FAILURES]]):
+        violations = [*outcome[FINDINGS], *outcome[NODE_FAILURES]]
+        if raise_on_violation and violations and not find_setup_doubt(Account.from_json(outcome["account"])):
             raise AssertionError(f"{violations[0]['sentence']}\nfor the report: dscheck verify {folder}")
         return _UncheckedHistory(folder / HISTORY_FILE)
 
@@ -407,16 +408,11 @@ class Run:
         finally:
             failures = nodes.collect_failures(self._redact)
             denials = list(map(self._redact, describe_denied_writes(database.servers)))
-            if denials and (failures or findings):  # the sandbox may be the cause
-                seen = (findings or failures)[0].sentence.partition("\n")[0]
-                inconclusive.append(Doubt(f"{seen}, but {denials.pop(0)}", name="denied-write"))
-                failures, findings = [], []
-            if lacking := [(one, line) for one in failures if (line := find_missing_code(one.log))]:
-                reason = f"{lacking[0][0].sentence}, but it lacks a package ({lacking[0][1]})"
-                inconclusive.append(Doubt(reason, MISSING_CODE_REMEDY, name="missing-package"))
-                failures, findings = [], []
+            setup_doubts = list(doubt_missing_packages(database.servers))
+            if denials and (failures or findings):
+                setup_doubts.append(Doubt(denials.pop(0), name=DENIED_WRITE))
             was_cut_short = bool(findings or inconclusive)
-            account = Account(untested=tuple(inconclusive)) + build_account(
+            account = Account(untested=(*inconclusive, *setup_doubts)) + build_account(
                 history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=was_cut_short
             )
             counts = load.assertions.count() + programs.counts
@@ -427,7 +423,6 @@ class Run:
             account += Account(exercised=tuple(counts.list_exercises()))
             if not (was_cut_short or failures):
                 account += programs.account + load.assertions.build_account()
-                account += Account(untested=tuple(doubt_restarting_servers(database.servers)))
                 account += Account(untested=(*counts.find_unreached(), *self._doubt_faults(database, load)))
             account = (
                 redact_account(account, self._redact)

@@ -426,6 +426,34 @@ def test_a_missing_package_is_no_violation(record, mode):
     expect(record(*mode, code=code, name="More"), 3, "lacks a package", "celery")
 
 
+TWO_EXITS = """
+class More(Office):
+    roles = {{"lacking": Role(["sh", "-c", {lacking!r}]), "other": Role(["sh", "-c", "sleep 0.3; exit 7"])}}
+    roles |= Office.roles
+
+    def start(self):
+        super().start()
+        while self.servers[0].processes or self.servers[1].processes:
+            os.sched_yield()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("error", "doubt"),
+    [
+        ("ModuleNotFoundError: No module named 'celery'", "missing-package"),
+        ("OSError: [Errno 30] Read-only file system: '/srv/a'", "denied-write"),
+    ],
+)
+def test_failures_that_the_setup_may_explain_are_kept_and_never_pass(record, error, doubt):
+    code = "import os\n" + TWO_EXITS.format(lacking=f'sleep 0.3; echo "{error}"; exit 1')
+    expect(record(*REAL, code=code, name="More"), 3, error, "other exited with status 7", doubt)
+    expect(dscheck("verify", "run"), 3, error, "other exited with status 7")
+    expect(dscheck("verify", "run", "--accept", doubt), 1, "other exited with status 7")
+    expect(dscheck("verify", "run", "--allow-vacuous"), 1, "other exited with status 7")
+
+
 @pytest.mark.slow
 @supervised
 @both_modes

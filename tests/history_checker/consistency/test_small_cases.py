@@ -17,7 +17,7 @@ from dscheck.consistency.definitions.isolation_levels import (
     canonicalize,
     find_violated_levels,
 )
-from dscheck.consistency.findings import VALID_RESULTS, report_finding
+from dscheck.consistency.findings import VALID_RESULTS, _report_finding
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.isolation.registers.cycles import Link, classify_cycle
@@ -230,7 +230,7 @@ def test_a_witness_says_if_its_minimisation_was_cut_short(is_minimal, monkeypatc
 @pytest.mark.parametrize(("increments", "shown"), [(3, (0, 1, 2, 3)), (20, (20,))])
 def test_an_impossible_result_is_shown_with_its_updates_if_they_are_few(increments, shown):
     history = build_sequential(*[("a", "add", 1, None)] * increments, ("b", "read", None, 99))
-    [anomaly] = report_finding(history, "counter", Finding(VALID_RESULTS, "too high")).anomalies
+    [anomaly] = _report_finding(history, "counter", Finding(VALID_RESULTS, "too high")).anomalies
     assert (anomaly.witness.operations, anomaly.witness.impossible) == (shown, (increments,))
 
 

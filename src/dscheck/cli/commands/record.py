@@ -59,6 +59,7 @@ from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.histories.history import FINDINGS, NODE_FAILURES
+from dscheck.histories.setup_doubts import find_setup_doubt
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS, list_faults
 from dscheck.recording.lookup import parse_file_path
@@ -450,7 +451,8 @@ def _report_run(
     if check is None:  # otherwise the account is part of the result
         account = Account.from_json(run_info["account"])
         # A crashed node, or a wrong result that the workload itself noticed, is a violation without a check.
-        verdict = Verdict.VIOLATED if run_info.get(NODE_FAILURES) or run_info.get(FINDINGS) else None
+        has_failed = run_info.get(NODE_FAILURES) or run_info.get(FINDINGS)
+        verdict = Verdict.VIOLATED if has_failed and not find_setup_doubt(account) else None
         check_later = Line("note", f"the history was not checked; to check it: dscheck verify {folder}")
         show([*account.lines(verdict), *errors, check_later], err=True)
         return (verdict or Verdict.UNDECIDED).exit_code

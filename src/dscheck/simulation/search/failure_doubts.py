@@ -5,6 +5,7 @@ For example, a node may hang only because it waits for a system call that is not
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from dscheck.common.account import Doubt
@@ -12,7 +13,7 @@ from dscheck.common.formatting import join_first
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import replication_levels
-from dscheck.recording.log_errors import MISSING_CODE_REMEDY, find_missing_code
+from dscheck.recording.log_errors import doubt_missing_package
 from dscheck.simulation.checking import RunCheck
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
@@ -37,10 +38,8 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
         return Doubt(describe_denials(caveats), remedy, name=_SIMULATION)
     if run.failure and run.failure.kind == "exit":
         log = run.logs.get(run.failure.node, b"").decode(errors="replace")
-        if line := find_missing_code(log):
-            return Doubt(
-                f"{run.failure.node} lacks a package ({line})", MISSING_CODE_REMEDY, name=_SIMULATION
-            )
+        if doubt := doubt_missing_package(run.failure.node, log):
+            return replace(doubt, name=_SIMULATION)
     if run.failure and run.failure.kind == "hang":
         remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
         if caveats.system_calls:
