@@ -15,8 +15,8 @@ from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.stored import find_mismatch
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.interpret import interpret
 from dscheck.consistency.interpretation.datatypes import UnknownTypeError
-from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification

@@ -22,16 +22,15 @@ from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.activity.tested_writes import list_unread_keys
 from dscheck.consistency.definitions import delivery_levels, session_levels, timestamped_levels
 from dscheck.consistency.definitions.auxiliary_functions import select_acks, select_settlements
 from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS, LEVELS
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.doubts.ignored_operations import check_with_ignored, mark_left_out
-from dscheck.consistency.doubts.tested_writes import list_unread_keys
 from dscheck.consistency.family_checks import FamilyChecks
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -53,6 +52,7 @@ from dscheck.consistency.levels import (
     select_weakest,
 )
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.consistency.workloads.result import WorkloadResult
 from dscheck.histories.accounting import count_omission

@@ -19,17 +19,17 @@ from dscheck.common.formatting import with_article
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type, list_data_types
+from dscheck.consistency.activity.tested_writes import explain_unread_writes
 from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
 from dscheck.consistency.doubts.ignored_operations import mark_with_steps
-from dscheck.consistency.doubts.tested_writes import explain_unread_writes
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.delete_results import report_unused_results
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, mark_untested
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice
+from dscheck.consistency.type_interface.registry import get_data_type, list_data_types
 from dscheck.histories.history import READ, WRITE, History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 

@@ -17,8 +17,8 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, undecided_if_violated
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import OK, Finding, History, NodeFailure
 from dscheck.histories.setup_doubts import find_setup_doubt

@@ -24,7 +24,7 @@ from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated, with_detail
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL

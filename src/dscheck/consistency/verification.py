@@ -27,8 +27,8 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.doubts.vacuity import build_account, doubt_untested_levels
 from dscheck.consistency.findings import report_run
+from dscheck.consistency.interpret import Decisions
 from dscheck.consistency.interpretation.excerpts import EXCERPT_CONDITION, assumes_no_hidden_calls
-from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
     NOTHING_TESTED,
     TRUNCATED_REASON,

@@ -39,14 +39,13 @@ from dscheck.consistency.calling_conventions import (
 )
 from dscheck.consistency.checked_results import check_with_needed_results
 from dscheck.consistency.checks import HistoryChecks
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.doubts.clock_resolution import qualify_by_resolution
 from dscheck.consistency.doubts.guesses import iter_readings
 from dscheck.consistency.doubts.vacuity import build_account
+from dscheck.consistency.interpret import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
-from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
@@ -63,6 +62,7 @@ from dscheck.consistency.levels import (
 from dscheck.consistency.open_orders import check_in_some_order
 from dscheck.consistency.readings import check_readings
 from dscheck.consistency.request import Request
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.consistency.work_limit import WorkLimit
@@ -75,11 +75,11 @@ from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical,
 from dscheck.specifications.specification import Specification
 
 if TYPE_CHECKING:
+    from dscheck.consistency import workload_checks as workloads
     from dscheck.consistency.durability import check as durability
     from dscheck.consistency.out_of_core import verify as out_of_core
-    from dscheck.consistency.workloads import checks as workloads
 else:
-    workloads = LazyModule("dscheck.consistency.workloads.checks")
+    workloads = LazyModule("dscheck.consistency.workload_checks")
     out_of_core = LazyModule("dscheck.consistency.out_of_core.verify")
     durability = LazyModule("dscheck.consistency.durability.check")
 

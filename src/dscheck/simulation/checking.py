@@ -18,12 +18,12 @@ from typing import Final
 from dscheck.common.account import Account, Doubt
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.assertions import check_assertions
-from dscheck.consistency.data_types.data_type import MinimalTest
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.vacuity import measure_activity
-from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.interpret import Decisions
 from dscheck.consistency.levels import DURABLE, list_implied
 from dscheck.consistency.request import Request
+from dscheck.consistency.type_interface.data_type import MinimalTest
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.verification import Verification
 from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.history import OK

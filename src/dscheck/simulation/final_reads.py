@@ -13,7 +13,7 @@ from typing import Final
 
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.durability.check import Durability, check_durability
-from dscheck.consistency.interpretation.passes import interpret
+from dscheck.consistency.interpret import interpret
 from dscheck.consistency.level_result import undecided_if_violated
 from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.request import Request

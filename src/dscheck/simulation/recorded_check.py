@@ -25,13 +25,12 @@ from dscheck.common.formatting import join_first, join_with_and
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.assertions import check_assertions, has_only_assertions
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.findings import CRASH_FREE
+from dscheck.consistency.interpret import interpret
 from dscheck.consistency.interpretation.datatypes import TRANSACTIONS, UnknownTypeError
-from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import INTERRUPT_REASON, LevelResult, mark_unchecked
 from dscheck.consistency.levels import (
     DURABLE,
@@ -42,6 +41,7 @@ from dscheck.consistency.levels import (
     split_levels,
 )
 from dscheck.consistency.request import Request
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import run as run_request
 from dscheck.consistency.work_limit import WorkLimit

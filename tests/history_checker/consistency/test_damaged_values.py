@@ -15,7 +15,7 @@ import pytest
 from dscheck import DscheckError, History, Verdict, read, verify
 from dscheck.cli.output.formats import render_json
 from dscheck.common.report.text import render_lines
-from dscheck.consistency.reports.junit import render_junit
+from dscheck.consistency.junit import render_junit
 from dscheck.histories.statistics.measuring import measure
 from dscheck.histories.statistics.report import build_report, render_page
 from dscheck.histories.writing import write

@@ -9,14 +9,14 @@ import pytest
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType
-from dscheck.consistency.data_types.registry import DATA_TYPES
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, choose_verdict
-from dscheck.consistency.linearizability.near_linear.datatype import (
+from dscheck.consistency.type_interface.algorithm import (
     NotApplicableError,
     PerKeyAlgorithm,
     Violation,
 )
+from dscheck.consistency.type_interface.data_type import DataType
+from dscheck.consistency.type_interface.registry import DATA_TYPES
 from dscheck.histories.building import Builder
 from dscheck.histories.history import OK, History
 from dscheck.specifications.catalogue import SPECIFICATIONS

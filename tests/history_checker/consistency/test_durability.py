@@ -13,7 +13,7 @@ import pytest
 from dscheck import Verdict, read, verify
 from dscheck.consistency.durability import lost_updates, sum_losses
 from dscheck.consistency.durability.check import Durability, check_durability, include_durability
-from dscheck.consistency.interpretation.passes import interpret
+from dscheck.consistency.interpret import interpret
 from dscheck.consistency.request import Request
 from dscheck.consistency.subset_sums import Sums, SumSearch, TooManyChoicesError
 from history_checker.consistency.simulated_store import DATA_TYPES, compare

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from dscheck import DscheckError, Verdict, read, verify
-from dscheck.consistency.data_types.registry import DATA_TYPES, get_data_type
 from dscheck.consistency.levels import NAMES
+from dscheck.consistency.type_interface.registry import DATA_TYPES, get_data_type
 from dscheck.histories.history import select_rows
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from history_checker.consistency.level_table import BOUNDED, CRASH, ROWS

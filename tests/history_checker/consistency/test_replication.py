@@ -10,7 +10,7 @@ import pytest
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK
 from history_checker.brute import replication as brute

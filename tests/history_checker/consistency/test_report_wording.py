@@ -14,7 +14,7 @@ from dscheck import Verdict, verify
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
-from dscheck.consistency.reports.junit import render_junit
+from dscheck.consistency.junit import render_junit
 from dscheck.specifications.catalogue import SPECIFICATIONS
 
 

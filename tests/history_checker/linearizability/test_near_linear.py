@@ -12,8 +12,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.near_linear.dispatch import check_keys, list_supported
+from dscheck.consistency.type_interface.algorithm import KeyResult
 from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, NEVER, OK, History
 from dscheck.histories.values import NIL

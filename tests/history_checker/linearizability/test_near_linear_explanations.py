@@ -7,8 +7,8 @@ import pytest
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.linearizability.check import check
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.near_linear.dispatch import check_keys
+from dscheck.consistency.type_interface.algorithm import KeyResult
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, History
 from dscheck.specifications.catalogue import by_name

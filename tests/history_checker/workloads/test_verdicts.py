@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from dscheck import DscheckError, Verdict, verify
-from dscheck.consistency.workloads import checks
+from dscheck.consistency import workload_checks as checks
 from dscheck.consistency.workloads.recognition import WORKLOADS
 from history_checker.workloads.runs import Call, list_calls, read, save, txn, under_key
 

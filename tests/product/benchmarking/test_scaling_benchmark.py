@@ -3,8 +3,8 @@
 import pytest
 
 from dscheck import Verdict, verify
-from dscheck.consistency.data_types.registry import DATA_TYPES
 from dscheck.consistency.levels import Family, resolve
+from dscheck.consistency.type_interface.registry import DATA_TYPES
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from support.source_tree import ROOT
 

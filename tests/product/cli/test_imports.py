@@ -107,7 +107,7 @@ def test_verify_imports_one_format_one_data_type_and_one_checker(
     imported = list_imported(tmp_path, "verify run", (exit_code,))
     assert [name for name, entry in FORMATS_BY_NAME.items() if entry.module in imported] == [format]
     types = {name.rpartition(".")[2] for name in imported if ".data_types." in name}
-    assert types == {"registry", "data_type", data_type}
+    assert types == {data_type}
     assert [name for name in imported if name.endswith(".check")] == [f"dscheck.consistency.{checker}.check"]
     assert len(select_modules(imported, ("dscheck",))) <= 291
     assert not select_modules(imported, ("dscheck.consistency.out_of_core", "sqlite3", "xml", "http"))

@@ -216,7 +216,7 @@ def _format_flags(options: Mapping[str, Any], names: Sequence[str]) -> list[str]
 
 def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]) -> None:
     # slow to import
-    from dscheck.consistency.interpretation.passes import interpret
+    from dscheck.consistency.interpret import interpret
     from dscheck.consistency.request import Request
     from dscheck.histories.mappings.draft.drafting import draft_mapping
     from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS

@@ -59,7 +59,7 @@ class Output(NamedTuple):
 
 JSON: Final = "dscheck.cli.output.formats:render_json"
 HTML: Final = "to_html"
-VERIFICATION_JUNIT: Final = "dscheck.consistency.reports.junit:render_junit"
+VERIFICATION_JUNIT: Final = "dscheck.consistency.junit:render_junit"
 DIAGRAMS: Final = (
     Output(shared_options.HTML, HTML),
     Output(shared_options.SVG, "dscheck.cli.output.diagrams:render_svg"),

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from dscheck.consistency.data_types.data_type import DataType
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS
 from dscheck.consistency.groups import Rows
+from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.histories.history import History
 from dscheck.histories.values import Codes
 from dscheck.specifications.bank import Bank

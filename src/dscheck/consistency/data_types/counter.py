@@ -10,6 +10,7 @@ violation, `recheck` tries the other meanings.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import numpy as np
 
@@ -17,22 +18,23 @@ from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.data_type import (
-    DataType,
-    MinimalTest,
-    PartitionObstacle,
-    UncheckedResults,
-)
 from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation import counter_results
 from dscheck.consistency.interpretation.counter_results import IF_NEW_VALUE
 from dscheck.consistency.level_result import LevelResult, with_note
-from dscheck.consistency.linearizability import initial_candidates, prelude
-from dscheck.consistency.linearizability.near_linear import counters
-from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
+from dscheck.consistency.linearizability import initial_candidates
+from dscheck.consistency.linearizability.near_linear import counters, unique_ids
 from dscheck.consistency.replication import check as replication
-from dscheck.histories.history import OK, History
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.algorithm import PerKeyAlgorithm
+from dscheck.consistency.type_interface.data_type import (
+    DataType,
+    MinimalTest,
+    PartitionObstacle,
+    UncheckedResults,
+)
+from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.counter import CHANGES, Counter
 from dscheck.specifications.numbers import is_number
@@ -115,13 +117,25 @@ class CounterType(DataType):
         if not counter_results.mark_updates_with_results(history).any():
             return result
         variants = [counter_results.treat_as_previous_values(history)]
-        if counter_results.may_be_revisions(history):
+        if may_be_revisions(history):
             variants.append(counter_results.drop_update_results(history))
         for variant in variants:
             other = run(variant)
             if other.verdict is not Verdict.VIOLATED:
                 return other
         return with_note(result, counter_results.AS_NEW_VALUE)
+
+
+def may_be_revisions(history: History) -> bool:
+    """Whether the results of updates strictly increase, as a store's revision numbers do."""
+    has_result = counter_results.mark_updates_with_results(history)
+    if counter_results.are_from_method(history, has_result):
+        return False
+    # The checker of id generators tests exactly that. It ignores failed calls, so all other calls are marked
+    # as failed. `hints` is the history's metadata, which describes a counter and so is dropped.
+    outcome = np.where(has_result, history.outcome, np.uint8(FAIL)).astype(np.uint8)
+    updates = replace(history, outcome=outcome, hints={})
+    return all(result.verdict is Verdict.HOLDS for result in unique_ids.check(updates, is_sequence=True))
 
 
 def _is_acknowledgement(result: object) -> bool:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest
 from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.linearizability.near_linear.unique_ids import IdAlgorithm
+from dscheck.consistency.type_interface.data_type import DataType, MinimalTest
 from dscheck.histories.history import OK, History
 from dscheck.specifications import unique_ids
 

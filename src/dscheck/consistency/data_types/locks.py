@@ -7,11 +7,11 @@ process violates only an `owned-lock`.
 
 from __future__ import annotations
 
-from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, Rival
 from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.interpretation.locks import describe_foreign_release, is_acquired_again
 from dscheck.consistency.linearizability.near_linear import sets_and_locks
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.consistency.type_interface.data_type import DataType, PartitionObstacle, Rival
 from dscheck.histories.history import History
 from dscheck.specifications.lock import FencedLock, Mutex, OwnedLock, ReentrantLock
 from dscheck.specifications.specification import Specification

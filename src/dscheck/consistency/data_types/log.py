@@ -15,17 +15,17 @@ import numpy as np
 
 from dscheck.common.limits import Limits
 from dscheck.common.resources import collect_garbage_rarely
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest, PartitionObstacle
 from dscheck.consistency.definitions import delivery_levels, replication_levels
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.logs import LogChecker
-from dscheck.consistency.deliveries.records import are_steps, mark_log_operations
 from dscheck.consistency.deliveries.send_results import interpret_send_results
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability.near_linear import logs
-from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
+from dscheck.consistency.log_records import are_steps, mark_log_operations
 from dscheck.consistency.replication import check as replication
+from dscheck.consistency.type_interface.algorithm import PerKeyAlgorithm
+from dscheck.consistency.type_interface.data_type import DataType, MinimalTest, PartitionObstacle
 from dscheck.histories.history import History
 from dscheck.histories.values import Codes
 from dscheck.specifications.log import Log

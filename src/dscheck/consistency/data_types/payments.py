@@ -18,10 +18,10 @@ import numpy as np
 
 from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
-from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, UncheckedResults
 from dscheck.consistency.linearizability.near_linear import payments
-from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.type_interface.algorithm import PerKeyAlgorithm
+from dscheck.consistency.type_interface.data_type import DataType, PartitionObstacle, UncheckedResults
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.payments import Payments

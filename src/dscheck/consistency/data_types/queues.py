@@ -14,7 +14,6 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, Rival
 from dscheck.consistency.definitions import delivery_levels
 from dscheck.consistency.definitions.auxiliary_functions import select_settlements
 from dscheck.consistency.deliveries import check as deliveries
@@ -22,8 +21,9 @@ from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.groups import Rows, number_groups
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability.near_linear import collections
-from dscheck.consistency.linearizability.near_linear.datatype import DatatypeRules
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.consistency.type_interface.algorithm import DatatypeRules
+from dscheck.consistency.type_interface.data_type import DataType, PartitionObstacle, Rival
 from dscheck.histories.history import INFO, NEVER, OK, History, select_rows
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.meanings import PUTS_AND_TAKES

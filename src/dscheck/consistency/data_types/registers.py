@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import numpy as np
 
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest
 from dscheck.consistency.interpretation.delete_results import interpret_deletes
 from dscheck.consistency.interpretation.previous_values import accept_previous_values
 from dscheck.consistency.level_result import LevelResult
-from dscheck.consistency.linearizability import initial_candidates, prelude
+from dscheck.consistency.linearizability import initial_candidates
 from dscheck.consistency.linearizability.near_linear import registers
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.data_type import DataType, MinimalTest
 from dscheck.consistency.versioned_kv.advice import add_model_advice, has_store_arguments
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL, Codes

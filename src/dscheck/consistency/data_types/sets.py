@@ -9,12 +9,13 @@ import numpy as np
 
 from dscheck.common.account import Doubt, name_doubt
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest, UncheckedResults
 from dscheck.consistency.level_result import LevelResult
-from dscheck.consistency.linearizability import initial_candidates, prelude
+from dscheck.consistency.linearizability import initial_candidates
 from dscheck.consistency.linearizability.near_linear import sets_and_locks
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
 from dscheck.consistency.replication import check as replication
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.data_type import DataType, MinimalTest, UncheckedResults
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.sets import Set

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dscheck.consistency.data_types.data_type import DataType
+from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.specifications.sorted_set import SortedSet
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+from dscheck.consistency.type_interface.data_type import DataType, MinimalTest
 
 
 class TransactionsType(DataType):

@@ -8,9 +8,9 @@ from dataclasses import replace
 from dscheck.common.account import Account, Guess
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.data_type import DataType
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import positions
+from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.consistency.versioned_kv import check as versioned_kv
 from dscheck.consistency.versioned_kv.version_zero import read_zero_as_absent
 from dscheck.histories.history import History

@@ -12,8 +12,7 @@ whether all messages can then have been acknowledged is a problem of maximum flo
     redeliveries    reports deliveries after a confirmed ack
     logs            the checker of logs, which uses all the other modules:
     send_results    finds the offsets in the results of sends
-    records         extracts the sent and the polled records
-    messages        groups them by partition and value
+    messages        groups the sent and the polled records by partition and value
     consumers       follows the positions of consumers and their groups
     jepsen_clients  what the clients of Jepsen and Maelstrom do about their positions
     indexed_log     indexes the records

@@ -19,7 +19,6 @@ from dscheck.common.account import Account, Omission
 from dscheck.consistency.definitions.delivery_levels import DURABLE_ACKS, ISOLATION
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
-from dscheck.consistency.deliveries.records import mark_polls
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     Finding,
@@ -29,6 +28,7 @@ from dscheck.consistency.level_result import (
     with_left_out,
     with_remark,
 )
+from dscheck.consistency.log_records import mark_polls
 from dscheck.histories.history import FAIL, OK, History
 
 

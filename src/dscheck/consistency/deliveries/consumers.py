@@ -25,13 +25,13 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from dscheck.consistency.deliveries import jepsen_clients
-from dscheck.consistency.deliveries.records import (
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.log_records import (
     LogRecord,
     mark_polls,
     name_partition,
     parse_offsets,
 )
-from dscheck.consistency.groups import Rows
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History
 from dscheck.histories.values import Codes
 

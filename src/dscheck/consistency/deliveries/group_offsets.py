@@ -20,8 +20,8 @@ import numpy as np
 
 from dscheck.consistency.deliveries.consumers import RESTARTS
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, OffsetIndex
-from dscheck.consistency.deliveries.records import LogRecord, get_offset, name_partition, parse_offsets
 from dscheck.consistency.groups import Rows
+from dscheck.consistency.log_records import LogRecord, get_offset, name_partition, parse_offsets
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.log import NO_OFFSET

@@ -16,8 +16,8 @@ from typing import NamedTuple
 
 from dscheck.consistency.deliveries.consumers import Consumers, find_jumps
 from dscheck.consistency.deliveries.messages import Message, collect_unreceived, group_by_message
-from dscheck.consistency.deliveries.records import LogRecord, extract_records, get_offset, get_place
 from dscheck.consistency.level_result import Edge
+from dscheck.consistency.log_records import LogRecord, extract_records, get_offset, get_place
 from dscheck.consistency.operation_formatting import format_transaction, format_value
 from dscheck.histories.history import INFO, OK, History
 

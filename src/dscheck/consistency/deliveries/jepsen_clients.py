@@ -19,8 +19,8 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from dscheck.consistency.deliveries.records import LogRecord
 from dscheck.consistency.groups import Rows
+from dscheck.consistency.log_records import LogRecord
 from dscheck.histories.formats.jepsen.extra_fields import REBALANCE_LOG, SEEKS_BEGINNING, collect_field
 from dscheck.histories.history import OK, History
 

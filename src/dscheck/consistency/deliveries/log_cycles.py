@@ -13,8 +13,8 @@ import numpy as np
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
-from dscheck.consistency.deliveries.records import LogRecord, get_place
 from dscheck.consistency.level_result import Edge
+from dscheck.consistency.log_records import LogRecord, get_place
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.consistency.order_graph import OrderGraph
 

@@ -19,9 +19,9 @@ from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
 from dscheck.consistency.deliveries.jepsen_clients import find_final_polls
 from dscheck.consistency.deliveries.messages import collect_unreceived, group_by_message, identify
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.consistency.deliveries.skipped import Skip
 from dscheck.consistency.deliveries.unread import list_unread
+from dscheck.consistency.log_records import LogRecord, get_offset
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.histories.history import OK
 

@@ -12,7 +12,7 @@ import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, OffsetIndex, format_offset
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.consistency.log_records import LogRecord, get_offset
 
 
 def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:

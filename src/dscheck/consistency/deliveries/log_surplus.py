@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dscheck.common.formatting import format_times, join_with_and
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
 from dscheck.consistency.deliveries.messages import Message
-from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.log_records import LogRecord
 
 
 def find_surplus_records(log: IndexedLog) -> list[Occurrence]:

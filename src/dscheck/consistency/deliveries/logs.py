@@ -26,13 +26,13 @@ from dscheck.consistency.deliveries.log_order import (
 )
 from dscheck.consistency.deliveries.log_surplus import find_precommitted_reads, find_surplus_records
 from dscheck.consistency.deliveries.messages import identify
-from dscheck.consistency.deliveries.records import LogRecord
 from dscheck.consistency.deliveries.rewinds import Rewinds
 from dscheck.consistency.deliveries.send_matching import explain_equal_values, guess_senders
 from dscheck.consistency.deliveries.send_order import SendOrder
 from dscheck.consistency.deliveries.skipped import Skip, find_skips
 from dscheck.consistency.deliveries.unread import explain_unread, list_unread, mark_committed
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
+from dscheck.consistency.log_records import LogRecord
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import takewhile
 
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.consistency.log_records import LogRecord, get_offset
 from dscheck.histories.history import FAIL, OK, History
 
 

@@ -24,7 +24,7 @@ from typing import Final, NamedTuple
 from dscheck.consistency.deliveries.consumers import UNNAMED
 from dscheck.consistency.deliveries.group_offsets import Commit, GroupOffsets, Observation
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
-from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.log_records import LogRecord
 from dscheck.consistency.operation_formatting import cite, format_transaction
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.histories.history import NEVER, OK

@@ -19,7 +19,7 @@ from itertools import accumulate
 
 from dscheck.consistency.deliveries.indexed_log import IndexedLog
 from dscheck.consistency.deliveries.messages import Message
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.consistency.log_records import LogRecord, get_offset
 from dscheck.histories.history import NEVER
 
 

@@ -21,8 +21,8 @@ from typing import NamedTuple
 
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
 from dscheck.consistency.deliveries.messages import Message, identify
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.consistency.deliveries.send_matching import explain_equal_values, match_copies
+from dscheck.consistency.log_records import LogRecord, get_offset
 from dscheck.histories.history import NEVER
 
 

@@ -17,7 +17,7 @@ import numpy as np
 
 from dscheck.common.account import Guess, Omission, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
-from dscheck.consistency.deliveries.records import mark_step_lists
+from dscheck.consistency.log_records import mark_step_lists
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import shorten_input

@@ -19,8 +19,8 @@ from typing import NamedTuple
 from dscheck.consistency.deliveries.consumers import Run, find_jumps
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, OffsetIndex
 from dscheck.consistency.deliveries.messages import identify
-from dscheck.consistency.deliveries.records import LogRecord, get_place
 from dscheck.consistency.deliveries.send_order import SendOrder
+from dscheck.consistency.log_records import LogRecord, get_place
 from dscheck.histories.history import OK
 
 

@@ -23,7 +23,7 @@ from itertools import accumulate, pairwise
 from math import inf
 from typing import NamedTuple
 
-from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.consistency.log_records import LogRecord, get_offset
 from dscheck.histories.history import History
 
 

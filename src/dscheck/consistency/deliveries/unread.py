@@ -19,8 +19,8 @@ from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.consistency.deliveries.indexed_log import IndexedLog
 from dscheck.consistency.deliveries.messages import Message, identify
-from dscheck.consistency.deliveries.records import LogRecord, get_offset, get_place
 from dscheck.consistency.deliveries.skipped import Skip
+from dscheck.consistency.log_records import LogRecord, get_offset, get_place
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.histories.history import OK
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation.excerpts import has_initial_state
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL, supports_unknown_initial
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.readings import AlternativeReading
 
 if TYPE_CHECKING:

@@ -31,17 +31,17 @@ from dscheck.common.formatting import with_article
 from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.checked_results import iter_echo_readings
-from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.doubts.echo_readings import iter_echo_readings
 from dscheck.consistency.doubts.excerpt_readings import iter_excerpt_readings
 from dscheck.consistency.doubts.number_readings import iter_number_readings
 from dscheck.consistency.doubts.swap_readings import iter_swap_readings
 from dscheck.consistency.groups import Rows
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation.acknowledgements import list_result_kinds, restore_echoes
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.interpretation.previous_values import has_previous_values
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.absent_words import guess_absent_words
 from dscheck.histories.alternatives import Change, with_alternatives

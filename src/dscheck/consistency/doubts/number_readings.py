@@ -19,9 +19,9 @@ import numpy as np
 from dscheck.common.account import Omission, name_doubt
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.groups import Rows, number_groups
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation.acknowledgements import restore_echoes
 from dscheck.consistency.interpretation.counter_results import IF_NEW_VALUE, mark_doubtful_echoes
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.histories.history import FAIL, INFO, OK, History

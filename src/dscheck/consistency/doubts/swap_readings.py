@@ -15,9 +15,9 @@ import numpy as np
 
 from dscheck.common.account import Omission, name_doubt
 from dscheck.common.option_names import format_option
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation import delete_results, previous_values, swaps
 from dscheck.consistency.interpretation.acknowledgements import restore_echoes
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.specifications.key_value import ABSENT
 from dscheck.specifications.specification import Specification

@@ -21,11 +21,11 @@ import numpy as np
 
 from dscheck.common.account import Account, Doubt, Exercise, Guess
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.doubts.activity import REMEDY, Activity, is_custom
-from dscheck.consistency.doubts.tested_functions import measure_functions
-from dscheck.consistency.doubts.tested_writes import Check, constrains_initial, mark_calls, measure_accesses
+from dscheck.consistency.activity.rules import REMEDY, Activity, is_custom
+from dscheck.consistency.activity.tested_functions import measure_functions
+from dscheck.consistency.activity.tested_writes import Check, constrains_initial, mark_calls, measure_accesses
 from dscheck.consistency.groups import Rows
-from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.interpret import Decisions
 from dscheck.consistency.level_result import (
     NOT_FALSIFIABLE,
     NOTHING_TESTED,

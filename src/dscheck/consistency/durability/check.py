@@ -24,16 +24,16 @@ from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.limits import Limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.durability.cells import Cell, has_cells, list_cells
 from dscheck.consistency.durability.losses import LossFinder
 from dscheck.consistency.durability.promise import find_promise, implies_any, list_promised, select_on_writes
 from dscheck.consistency.durability.timeline import Cause, Loss
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
 from dscheck.consistency.levels import DURABLE, Family, resolve
 from dscheck.consistency.operation_formatting import format_size, format_value
 from dscheck.consistency.reasons import Reason, Remedy, reword
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.specifications.catalogue import is_own

@@ -20,6 +20,7 @@ from typing import Final
 
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
+from dscheck.consistency.data_types.counter import may_be_revisions
 from dscheck.consistency.durability.cells import Access, Cell
 from dscheck.consistency.durability.lost_updates import Update, build_total_test
 from dscheck.consistency.durability.promise import Promise
@@ -178,7 +179,7 @@ class SumCheck:
             "no choice among the indeterminate updates explains both the results of updates and this read"
         )
         is_ambiguous = counter_results.mark_updates_with_results(history)[write.row]
-        if is_ambiguous and counter_results.may_be_revisions(history):
+        if is_ambiguous and may_be_revisions(history):
             advice = "record null if they are revisions of the store, and else call the function add_and_get"
             return Cause.UNKNOWN, f"{reason} ({advice})"
         return Cause.MISSING, reason

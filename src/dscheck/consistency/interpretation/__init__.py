@@ -1,7 +1,7 @@
-"""The stage between reading and checking: it decides what the operations mean.
+"""The passes between reading and checking, which decide what the operations mean.
 
-`passes` is the entry point. It lets `consistency.workloads` translate the calls of a known workload, and
-uses the other modules in this order:
+`consistency.interpret` runs them in this order, once `consistency.workloads` has translated the calls of a
+known workload:
 
     extras              leaves out the parts of watched calls that no data type has
       python_containers translates the methods of dicts, lists and deques

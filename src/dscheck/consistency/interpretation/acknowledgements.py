@@ -32,9 +32,9 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Doubt, Guess, Omission, name_doubt
 from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.common.option_names import format_option
-from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes
 from dscheck.consistency.operation_formatting import format_value
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes

@@ -20,8 +20,6 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account, Guess, Omission
-from dscheck.common.verdict import Verdict
-from dscheck.consistency.linearizability.near_linear import unique_ids
 from dscheck.histories.accounting import with_account
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
@@ -159,17 +157,6 @@ def treat_as_previous_values(history: History) -> History:
     function[changes] = len(names) - 1
     account = history.account + Account(guesses=(Guess("results of changes", "the value before"),))
     return replace(history, functions=names, function=function, argument=argument, account=account)
-
-
-def may_be_revisions(history: History) -> bool:
-    """Whether the results of updates strictly increase, as a store's revision numbers do."""
-    if are_from_method(history, mark_updates_with_results(history)):
-        return False
-    # The checker of id generators tests exactly that. It ignores failed calls, so all other calls are marked
-    # as failed. `hints` is the history's metadata, which describes a counter and so is dropped.
-    outcome = np.where(mark_updates_with_results(history), history.outcome, np.uint8(FAIL)).astype(np.uint8)
-    updates = replace(history, outcome=outcome, hints={})
-    return all(result.verdict is Verdict.HOLDS for result in unique_ids.check(updates, is_sequence=True))
 
 
 def drop_update_results(history: History) -> History:

@@ -40,9 +40,9 @@ from dscheck.specifications.sized import SIZED
 from dscheck.specifications.specification import Specification
 
 if TYPE_CHECKING:
-    from dscheck.consistency.deliveries import records as log_records
+    from dscheck.consistency import log_records
 else:
-    log_records = LazyModule("dscheck.consistency.deliveries.records")
+    log_records = LazyModule("dscheck.consistency.log_records")
 
 TRANSACTIONS: Final = {"list-append", "rw-register", "mixed-objects"}
 """The transactional data types, to which isolation levels apply.

@@ -16,7 +16,7 @@ from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
-from dscheck.consistency.data_types.registry import get_data_type, list_data_types
+from dscheck.consistency.type_interface.registry import get_data_type, list_data_types
 from dscheck.histories.accounting import with_account
 from dscheck.histories.history import APPEND, DELETE, OK, READ, WRITE, History
 from dscheck.histories.values import Codes, Values

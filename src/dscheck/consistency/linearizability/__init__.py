@@ -2,7 +2,6 @@
 
     check                the entry point, for all three levels
     transactions         turns each transaction into one operation
-    prelude              adds operations that set unknown initial values
     initial_candidates   finds the possible initial values, for each data type
     positions            orders the events with equal timestamps
     realtime             checks linearizability

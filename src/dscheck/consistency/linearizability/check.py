@@ -28,12 +28,11 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_exact_type
+from dscheck.consistency.activity.tested_writes import explain_unread_writes
 from dscheck.consistency.definitions.object_levels import LEVELS
-from dscheck.consistency.doubts.tested_writes import explain_unread_writes
+from dscheck.consistency.interpret import Interpretation, interpret_as
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.interpretation.datatypes import build_specification
-from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     LevelResult,
@@ -41,10 +40,12 @@ from dscheck.consistency.level_result import (
     mark_untested,
     undecided_if_violated,
 )
-from dscheck.consistency.linearizability import positions, prelude, realtime
+from dscheck.consistency.linearizability import positions, realtime
 from dscheck.consistency.linearizability.falsifiability import explain_unfalsifiable
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification

@@ -14,9 +14,9 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import is_falsifiable
 from dscheck.consistency.interpretation.extras import build_call
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.histories.history import OK, History
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification

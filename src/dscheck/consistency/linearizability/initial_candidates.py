@@ -14,7 +14,7 @@ import numpy as np
 
 from dscheck.consistency.definitions.register_functions import OVERWRITES
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
-from dscheck.consistency.linearizability.prelude import (
+from dscheck.consistency.type_interface.prelude import (
     UNSEEN,
     AddedCall,
     CallGroup,

@@ -29,7 +29,6 @@ from dscheck.common.formatting import plural, with_article
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import STOP_REASONS, Budget, Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
@@ -45,11 +44,12 @@ from dscheck.consistency.level_result import (
 from dscheck.consistency.linearizability import explanations, positions, recording_mistakes, witness
 from dscheck.consistency.linearizability.near_linear import dispatch
 from dscheck.consistency.linearizability.near_linear import witness as near_linear_witness
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.consistency.reasons import Reason, Remedy, reword
+from dscheck.consistency.type_interface.algorithm import KeyResult
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.consistency.work_limit import limit_witness
 from dscheck.histories.history import FAIL, OK, History
 

@@ -15,15 +15,15 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import replication_levels
 from dscheck.consistency.doubts.guesses import has_keyless_functions
+from dscheck.consistency.interpret import Decisions, Interpretation, interpret
 from dscheck.consistency.interpretation import datatypes
 from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
 from dscheck.consistency.interpretation.locks import OWNER_GUESS
-from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
 from dscheck.consistency.replication import availability
 from dscheck.consistency.request import Request
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.workloads.workload import Scope
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.capture.option_effects import Effect, classify_options

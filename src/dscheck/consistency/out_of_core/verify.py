@@ -24,8 +24,8 @@ from dscheck.common.limits import Budget, Limits, enforce_limits
 from dscheck.common.option_names import current_formatter
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.activity.rules import Activity
 from dscheck.consistency.definitions import databases, replication_levels
-from dscheck.consistency.doubts.activity import Activity
 from dscheck.consistency.doubts.clock_resolution import Resolution
 from dscheck.consistency.doubts.vacuity import build_account
 from dscheck.consistency.level_result import (

@@ -24,12 +24,12 @@ import numpy.typing as npt
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import OptionFormatter, format_keyword, use_formatter
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.activity.rules import Activity
 from dscheck.consistency.calling_conventions import CallingConvention, detect_convention
-from dscheck.consistency.doubts.activity import Activity
 from dscheck.consistency.doubts.clock_resolution import Resolution, measure_resolution
 from dscheck.consistency.doubts.guesses import iter_readings
 from dscheck.consistency.doubts.vacuity import count_outcomes, measure_activity, measure_cut
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
 from dscheck.consistency.linearizability.check import check_interpreted, evict_table
 from dscheck.consistency.linearizability.positions import break_ties

@@ -1,4 +1,4 @@
-"""The report of a verification, as text, HTML or JUnit XML. Its size is bounded for any history.
+"""The report of a verification, as text or HTML. Its size is bounded for any history.
 
     anomaly_groups       merges the anomalies that show one fault, and chooses those to show
     evidence             puts their witnesses into text
@@ -10,7 +10,6 @@
       cycle              a cycle of dependencies
       lattice            the levels and their implications
       staleness_chart    the distribution of staleness
-    junit                JUnit XML
 
 The *evidence* is the groups of anomalies that a default report explains: one, unless several requested levels
 are violated for different reasons. Groups are of the same *kind* if they have the same title. A level's

@@ -13,11 +13,11 @@ import numpy as np
 
 from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
-from dscheck.consistency.data_types.registry import get_exact_type
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.interpretation.initial_values import supports_unknown_initial
-from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, with_detail
-from dscheck.consistency.linearizability import prelude
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.histories.history import APPEND, History, select_rows
 from dscheck.histories.values import NIL
 

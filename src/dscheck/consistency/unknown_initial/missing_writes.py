@@ -24,7 +24,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.isolation.unrecorded_writes import (
     keep_recorded_writes,
     mark_partial,

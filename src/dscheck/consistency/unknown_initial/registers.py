@@ -22,7 +22,7 @@ import numpy.typing as npt
 
 from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
 from dscheck.consistency.groups import number_groups, reduce_groups
-from dscheck.consistency.linearizability.prelude import UNSEEN
+from dscheck.consistency.type_interface.prelude import UNSEEN
 from dscheck.histories.history import DELETE, FAIL, NEVER, OK, READ, WRITE, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.key_value import describes_key

@@ -25,16 +25,16 @@ import numpy as np
 
 from dscheck.common.account import Account
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.definitions.register_functions import READS
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.isolation.unrecorded_writes import find_repeating_keys, has_lists
 from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecked, undecided_if_violated
 from dscheck.consistency.levels import IMPLICATIONS, Family
-from dscheck.consistency.linearizability.prelude import UNSEEN, conclude, mark_inferred
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.type_interface.prelude import UNSEEN, conclude, mark_inferred
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
 from dscheck.histories.history import (

@@ -22,7 +22,7 @@ from typing import Any, Final
 from dscheck.common.account import Account, Omission
 from dscheck.common.option_names import format_option
 from dscheck.consistency.groups import number_groups
-from dscheck.consistency.interpretation.passes import Decisions, Interpretation
+from dscheck.consistency.interpret import Decisions, Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
 from dscheck.consistency.versioned_kv.version_zero import read_zero_as_absent

@@ -13,7 +13,6 @@ In reading order:
     maelstrom           the declarations of Maelstrom's workloads
     recognition         chooses the workload of a history
     independent         finds the keys of `jepsen.independent`, and merges their results
-    checks              checks the rule, and then the stronger level
     result              the part of a `Verification` that is about the workload
 
 Terms:

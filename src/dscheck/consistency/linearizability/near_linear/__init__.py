@@ -3,7 +3,6 @@
 They avoid a search because the results show much of the order. For example, if no value is written twice,
 each read identifies its write. A key that does not meet such a condition is left to the general search.
 
-    datatype         the interface: `Algorithm`, and the `KeyResult` that it gives for each key
     dispatch         runs the algorithm that a data type declares
     engine           calls the algorithms in Rust
     registers        configures them for registers; so do `collections` and `sets_and_locks` for their types

@@ -16,7 +16,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dscheck.common.formatting import shorten
-from dscheck.consistency.linearizability.near_linear.datatype import (
+from dscheck.consistency.operation_formatting import cite, format_location, format_value
+from dscheck.consistency.type_interface.algorithm import (
     OBSERVES,
     PUTS,
     TAKES,
@@ -24,7 +25,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     Explainer,
     Rule,
 )
-from dscheck.consistency.operation_formatting import cite, format_location, format_value
 from dscheck.histories.history import History
 
 

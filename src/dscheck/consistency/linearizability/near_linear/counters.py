@@ -24,8 +24,8 @@ from itertools import accumulate, pairwise
 from typing import Final, NamedTuple
 
 from dscheck.common.formatting import plural
-from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation
 from dscheck.consistency.operation_formatting import cite
+from dscheck.consistency.type_interface.algorithm import NotApplicableError, Violation
 from dscheck.histories.history import NEVER, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.counter import CHANGES, Counter

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
-from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.consistency.linearizability import positions
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
+from dscheck.consistency.type_interface.algorithm import KeyResult
+from dscheck.consistency.type_interface.registry import get_data_type, list_data_types
 from dscheck.histories.history import History
 
 

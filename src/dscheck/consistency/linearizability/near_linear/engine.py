@@ -19,7 +19,7 @@ from dscheck import _engine
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.linearizability.near_linear.datatype import (
+from dscheck.consistency.type_interface.algorithm import (
     PUTS,
     SCANS,
     Algorithm,

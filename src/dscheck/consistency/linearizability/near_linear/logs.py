@@ -20,8 +20,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation
 from dscheck.consistency.operation_formatting import cite, format_value
+from dscheck.consistency.type_interface.algorithm import NotApplicableError, Violation
 from dscheck.histories.history import INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL
 from dscheck.specifications.log import NO_OFFSET

@@ -28,8 +28,8 @@ from collections.abc import Sequence
 from itertools import accumulate, chain
 
 from dscheck.consistency.linearizability.near_linear.counters import CounterCall, finds_order, parse_call
-from dscheck.consistency.linearizability.near_linear.datatype import NotApplicableError, Violation
 from dscheck.consistency.operation_formatting import cite
+from dscheck.consistency.type_interface.algorithm import NotApplicableError, Violation
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.numbers import (

@@ -25,7 +25,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dscheck.consistency.linearizability.explanations import describe_failed_writes
-from dscheck.consistency.linearizability.near_linear.datatype import (
+from dscheck.consistency.operation_formatting import cite, format_never_written, format_value
+from dscheck.consistency.type_interface.algorithm import (
     OBSERVES,
     PUTS,
     SWAPS,
@@ -33,7 +34,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     Explainer,
     Rule,
 )
-from dscheck.consistency.operation_formatting import cite, format_never_written, format_value
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL
 

@@ -19,7 +19,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from dscheck.consistency.linearizability.near_linear.datatype import (
+from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
+from dscheck.consistency.type_interface.algorithm import (
     OBSERVES,
     PUTS,
     SCANS,
@@ -27,7 +28,6 @@ from dscheck.consistency.linearizability.near_linear.datatype import (
     DatatypeRules,
     Rule,
 )
-from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
 from dscheck.histories.history import History
 
 

@@ -23,8 +23,8 @@ import numpy as np
 
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.linearizability.near_linear.datatype import Algorithm, KeyResult
 from dscheck.consistency.operation_formatting import cite, format_location, format_process, format_value
+from dscheck.consistency.type_interface.algorithm import Algorithm, KeyResult
 from dscheck.histories.history import FAIL, NEVER, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
 from dscheck.specifications.numbers import exact, is_number, to_number

@@ -25,15 +25,15 @@ import numpy as np
 
 from dscheck.common.limits import Budget
 from dscheck.common.minimization import minimize
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.linearizability import explanations
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, PerKeyAlgorithm
 from dscheck.consistency.linearizability.near_linear.sets_and_locks import explain_double_acquire
 from dscheck.consistency.linearizability.search import OPTIONAL, REQUIRED, HistorySearch, Rows
 from dscheck.consistency.linearizability.support import add_support
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.consistency.linearizability.witness import add_stuck
+from dscheck.consistency.type_interface.algorithm import KeyResult, PerKeyAlgorithm
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, NIL
 from dscheck.specifications.meanings import PUTS_AND_TAKES, list_names

@@ -19,13 +19,13 @@ import numpy as np
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget
-from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.linearizability.refutation import windows
 from dscheck.consistency.linearizability.refutation.recognition import recognise
 from dscheck.consistency.linearizability.refutation.relaxation import Parts, Relaxation, Scope
 from dscheck.consistency.linearizability.refutation.windows import Window
 from dscheck.consistency.linearizability.search import HistorySearch, Rows
 from dscheck.consistency.linearizability.witness import list_rows
+from dscheck.consistency.type_interface.registry import get_exact_type
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import is_own

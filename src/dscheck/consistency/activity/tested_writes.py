@@ -14,10 +14,10 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.doubts.activity import Activity
+from dscheck.consistency.activity.rules import Activity
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.history import FAIL, INFERRED_INITIAL, INFO, NEVER, OK, READ, SCAN, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import Effect, Function, ResultKind

@@ -10,8 +10,8 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.consistency.doubts.activity import Activity
-from dscheck.consistency.doubts.tested_writes import Check, has_results, were_observed
+from dscheck.consistency.activity.rules import Activity
+from dscheck.consistency.activity.tested_writes import Check, has_results, were_observed
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.specifications.specification import REFUSED, OneOf, Specification

@@ -20,8 +20,8 @@ from dscheck.common.account import Doubt
 from dscheck.common.limits import Budget, Limits
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import LevelResult
-from dscheck.consistency.linearizability import prelude
-from dscheck.consistency.linearizability.near_linear.datatype import Algorithm
+from dscheck.consistency.type_interface import prelude
+from dscheck.consistency.type_interface.algorithm import Algorithm
 from dscheck.histories.history import History
 from dscheck.histories.values import Codes
 from dscheck.specifications.specification import Specification

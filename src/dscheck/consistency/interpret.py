@@ -26,7 +26,6 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.lazy import LazyModule
 from dscheck.common.option_names import format_option
-from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation import datatypes, excerpts, final_reads, sizes, swaps
 from dscheck.consistency.interpretation.acknowledgements import normalise_results, report_untaken_elements
 from dscheck.consistency.interpretation.counter_results import report_echoes
@@ -45,6 +44,7 @@ from dscheck.consistency.interpretation.locks import (
 )
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History

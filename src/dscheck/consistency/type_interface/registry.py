@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from dscheck.common.lazy import LazyInstances
-from dscheck.consistency.data_types.data_type import DataType
+from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.specifications.specification import Specification
 
 DATA_TYPES: Final[LazyInstances[DataType]] = LazyInstances(

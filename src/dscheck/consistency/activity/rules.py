@@ -10,10 +10,10 @@ from dataclasses import dataclass, field, fields
 from typing import Final
 
 from dscheck.common.account import Doubt
-from dscheck.consistency.data_types.data_type import MinimalTest
-from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.interpret import Decisions
 from dscheck.consistency.level_result import NOTHING_TESTED
+from dscheck.consistency.type_interface.data_type import MinimalTest
+from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification
 

@@ -26,7 +26,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.groups import Rows, list_groups
-from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import (
     MISSING_PARTS_REASON,
     NOT_FALSIFIABLE,
