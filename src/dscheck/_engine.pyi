@@ -43,12 +43,6 @@ class Contradiction(Exception):  # noqa: N818
     negated arity of a choice, or None if the run had ended.
     """
 
-def read_level_sizes(journal: str | PathLike[str]) -> list[int]:
-    """Return the number of stored states in each complete level of a journal, without replaying it."""
-
-class LevelDiffers(Exception):  # noqa: N818
-    """A level has another size than the expected one. `args` is (its depth, its number of stored states)."""
-
 class ModelChanged(Exception):  # noqa: N818
     """The model differs from the one that the search started with.
 
@@ -652,14 +646,12 @@ class Search:
         pool: Transport | None = None,
         progress: Callable[[dict[str, Any]], None] | None = None,
         pause_states: int | None = None,
-        expected_levels: Sequence[int] = ...,
     ) -> Report:
         """Check and expand states level by level. Each `Search` can run only once, unless it pauses.
 
         Args:
             pause_states: Stop with "states" once this many are stored. The next call continues, in the same
                 store. It is not for a search with a journal, a pool or symmetry reduction.
-            expected_levels: The number of stored states that each of the first levels must have.
             journal: The checkpoint file. If it exists, the search resumes from it.
             sync_seconds: Time between journal syncs. Older work survives even a power failure.
             disk: A folder for temporary files of states that do not fit in memory.
@@ -669,7 +661,6 @@ class Search:
 
         Raises:
             ModelChanged: The journal belongs to a different model.
-            LevelDiffers: A level does not have the size in `expected_levels`.
             OSError: The journal cannot be read or created, or the disk is full.
         """
     def walks(

@@ -159,13 +159,6 @@ pyo3::create_exception!(
     "The model has changed since the search began. Arguments: a tree or None, and its error text."
 );
 
-pyo3::create_exception!(
-    _engine,
-    LevelDiffers,
-    PyException,
-    "A level has another size than the expected one. Arguments: its depth, and its number of stored states."
-);
-
 /// An exception from a callback is passed on unchanged.
 pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     let error = match error.downcast::<PyErr>() {
@@ -174,9 +167,6 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     };
     if let Some(changed) = error.downcast_ref::<dscheck_model::search::ModelChanged>() {
         return ModelChanged::new_err((changed.tree, changed.error_text.clone()));
-    }
-    if let Some(differs) = error.downcast_ref::<dscheck_model::search::LevelDiffers>() {
-        return LevelDiffers::new_err((differs.depth, differs.size));
     }
     match error.downcast::<std::io::Error>() {
         Ok(error) => PyErr::from(*error),

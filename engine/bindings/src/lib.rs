@@ -57,7 +57,7 @@ mod _engine {
         histories::reader::{ParseError, Reader, count_object_lines},
         histories::records::RecordParser,
         histories::sources::{Cells, TableSplitter},
-        host::{LevelDiffers, ModelChanged},
+        host::ModelChanged,
         interrupts::{
             KeepInterrupts, address_space_left, address_space_ran_out, has_room, limit_memory,
             resident_bytes, set_last_resort, set_work_left, work_left,
@@ -75,7 +75,7 @@ mod _engine {
         liveness::{LivenessReport, ProcessSteps, accepts_only_by_prefixes},
         monitors::LinearizabilityMonitor,
         rules::{Contradiction, Rules},
-        search::{Report, Search, read_background_seconds, read_level_sizes, read_parallel_seconds},
+        search::{Report, Search, read_background_seconds, read_parallel_seconds},
         sessions::Accesses,
         symbolic::Diagrams,
         symbolic::roots::StateSet,

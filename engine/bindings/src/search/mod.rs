@@ -121,7 +121,7 @@ impl Search {
 
     #[pyo3(signature = (*, depth = None, states = None, seconds = None, memory = None, deadlock = false,
                         journal = None, sync_seconds = 600.0, disk = None, max_in_memory = None, pool = None,
-                        progress = None, pause_states = None, expected_levels = Vec::new()))]
+                        progress = None, pause_states = None))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn breadth_first(
         &self,
@@ -138,7 +138,6 @@ impl Search {
         pool: Option<Py<PyAny>>,
         progress: Option<Py<PyAny>>,
         pause_states: Option<u64>,
-        expected_levels: Vec<u64>,
     ) -> PyResult<Report> {
         let options = SearchOptions {
             max_depth: depth,
@@ -147,7 +146,6 @@ impl Search {
             limits: limits(seconds, memory)?,
             max_in_memory,
             check_deadlock: deadlock,
-            expected_levels,
         };
         let sync_seconds = to_duration(sync_seconds)?;
         self.run_search(py, options, progress, |session, paused| {
@@ -321,11 +319,6 @@ pub fn read_background_seconds() -> f64 {
 #[pyfunction]
 pub fn read_parallel_seconds() -> f64 {
     parallel_time().as_secs_f64()
-}
-
-#[pyfunction]
-pub fn read_level_sizes(py: Python<'_>, journal: PathBuf) -> io::Result<Vec<u64>> {
-    py.detach(|| search::read_level_sizes(&journal))
 }
 
 /// Consumes a Ctrl-C that arrived as the search ended, and returns whether there was one. Otherwise Python

@@ -169,8 +169,6 @@ impl BreadthFirst {
         if self.levels.ends.is_empty() {
             // The search is new. Write the model digest first, so that a resume can detect a changed model.
             self.levels.write_checkpoint(session);
-            self.levels
-                .check_next_size(self.backend.len(&session.space), &session.options.expected_levels)?;
             self.levels.start_level(self.backend.len(&session.space));
         }
         self.update_progress(session);
@@ -184,8 +182,6 @@ impl BreadthFirst {
             }
             self.levels.depth = depth as i64;
             self.backend.deduplicate(session)?;
-            self.levels
-                .check_next_size(self.backend.len(&session.space), &session.options.expected_levels)?;
             // The level gave no new state. The search is complete unless the depth limit kept some state from
             // being expanded.
             if self.backend.len(&session.space) == end {

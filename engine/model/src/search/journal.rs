@@ -13,9 +13,6 @@
 //!
 //! A resumed search replays them up to the last `Checkpoint`, and does the work after it again.
 //!
-//! A release that numbers the values in another way cannot replay the journal. It can still get the size of
-//! each level from `read_level_sizes`, and compare a new search with them.
-//!
 //! The store's tables only grow, so a `States` record holds only the keys that were added since
 //! `Journal::written`. Each `write_` method is called after its event has happened. To resume, the search
 //! calls `open`, applies each `next_replay_record`, and then calls `mark_written`.
@@ -28,11 +25,9 @@ use std::{fmt, io};
 use dscheck_util::records::{Record, RecordReader, RecordWriter};
 
 use super::direct::DirectQueries;
-use super::levels::Levels;
 use super::new_states::NewStates;
 use super::session::SearchError;
 use super::space::StateSpace;
-use crate::expand::TreeSet;
 use crate::layout::Grouping;
 use crate::rules::RuleDigest;
 
@@ -177,22 +172,6 @@ impl Journal {
     }
 }
 
-/// Returns the number of stored states in each level that was complete at the journal's last checkpoint.
-/// Nothing is replayed, and the file is not changed.
-///
-/// The sizes do not depend on how values are numbered, or on whether the states were in memory, on disk or
-/// on a cluster. They include the states beyond a bound. With symmetry reduction, they count orbits.
-pub fn read_level_sizes(path: &Path) -> io::Result<Vec<u64>> {
-    let mut reader = RecordReader::open(path)?;
-    let mut levels = Levels::new(0);
-    while let Some(mut record) = reader.next()? {
-        if RecordKind::read(&mut record) == RecordKind::Checkpoint {
-            levels.serialize(&mut TreeSet::default(), &mut record);
-        }
-    }
-    Ok(levels.sizes())
-}
-
 pub fn serialize_duplicates(first: &mut usize, duplicates: &mut Vec<bool>, record: &mut Record) {
     record.serialize_number(first);
     record.serialize_list(duplicates, |is_duplicate, record| record.serialize_number(is_duplicate));
@@ -225,28 +204,6 @@ impl Error for ModelChanged {}
 impl From<ModelChanged> for SearchError {
     fn from(changed: ModelChanged) -> SearchError {
         SearchError::Failure(Box::new(changed))
-    }
-}
-
-/// A level of a repeated search has another number of states than it had in the first search.
-#[derive(Debug)]
-pub struct LevelDiffers {
-    pub depth: usize,
-    /// The number of stored states that it has now.
-    pub size: u64,
-}
-
-impl fmt::Display for LevelDiffers {
-    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
-        write!(out, "level {} now has {} states", self.depth, self.size)
-    }
-}
-
-impl Error for LevelDiffers {}
-
-impl From<LevelDiffers> for SearchError {
-    fn from(differs: LevelDiffers) -> SearchError {
-        SearchError::Failure(Box::new(differs))
     }
 }
 

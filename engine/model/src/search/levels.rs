@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use dscheck_util::records::Record;
 
 use super::block::{Block, WINDOW_STATES};
-use super::journal::{LevelDiffers, RecordKind};
+use super::journal::RecordKind;
 use super::report::{Finding, Tally};
 use super::session::{SearchError, Session};
 use super::task::Task;
@@ -72,22 +72,6 @@ impl Levels {
     pub(crate) fn start_level(&mut self, end: u64) {
         self.ends.push(end);
         self.pruned_before.push(self.tally.pruned);
-    }
-
-    /// Returns the number of stored states in each level: `[1, 3, 5]` if `ends` is `[1, 4, 9]`.
-    pub(crate) fn sizes(&self) -> Vec<u64> {
-        let starts = [0].iter().chain(&self.ends);
-        self.ends.iter().zip(starts).map(|(end, start)| end - start).collect()
-    }
-
-    /// Fails if the next level, which would end before state `end`, has another size than `expected` gives
-    /// for its depth. Any size is accepted beyond the end of `expected`.
-    pub(crate) fn check_next_size(&self, end: u64, expected: &[u64]) -> Result<(), LevelDiffers> {
-        let (depth, size) = (self.ends.len(), end - self.ends.last().unwrap_or(&0));
-        match expected.get(depth) {
-            Some(&expected_size) if size != expected_size => Err(LevelDiffers { depth, size }),
-            _ => Ok(()),
-        }
     }
 
     pub(crate) fn is_initial(&self) -> bool {

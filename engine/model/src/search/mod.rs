@@ -49,7 +49,7 @@ mod walks;
 pub use breadth_first::{BreadthFirst, StateBackend};
 pub use cluster::{Coordinator, DistributedWalks, Message, Transport, Worker, WorkerLost};
 pub use direct::{DirectCall, DirectQuery, Plan};
-pub use journal::{Journal, LevelDiffers, ModelChanged, read_level_sizes};
+pub use journal::{Journal, ModelChanged};
 pub use local::LocalBackend;
 pub use refinement::Refinement;
 pub use report::{Report, Termination, TraceStep};

@@ -325,6 +325,4 @@ pub struct SearchOptions {
     pub max_in_memory: Option<usize>,
     /// Whether to report a state without successors, unless it is a valid terminal state.
     pub check_deadlock: bool,
-    /// The number of stored states that each of the first levels must have, if a search is being repeated.
-    pub expected_levels: Vec<u64>,
 }
