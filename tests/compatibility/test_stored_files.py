@@ -18,7 +18,9 @@ ANSWERS = {
     for file in sorted(RELEASES.glob("*/answers.json"))
     for name, expected in json.loads(file.read_bytes()).items()
 }
-# This search of release 0.1.0 is of a subclass of Raft, which 0.2.0 corrected. It starts again.
+# These two files of release 0.1.0 are for subclasses of models that 0.2.0 corrected. The counterexample no
+# longer replays, and is printed as it was saved. The search starts again.
+ANSWERS["998f328/files/result-variant.json"]["exit_code"] = 3
 ANSWERS["998f328/files/checkpoint-variant"] = ANSWERS["f25ede26/files/checkpoint-variant"]
 
 

@@ -100,7 +100,10 @@ class Replay(Outcome):
         evidence = self._draw(self.trace, self.finding)
         blocks: list[Block] = [evidence, Facts(facts)] if self.finding else [Facts(facts), evidence]
         if self.outdated is not None:
-            note = "another release saved this trace, and the catalogue's model may have been corrected since"
+            note = (
+                f"another release saved this trace, in which {self.outdated.name} failed; the catalogue's "
+                "model may have been corrected since"
+            )
             facts = [Fact("as saved", note, "warning"), *list_facts(self.outdated)]
             blocks += [Facts(facts), self._draw(self.saved, self.outdated)]
         return Report(self.sentence(), self.verdict, blocks)
