@@ -87,9 +87,9 @@ if TYPE_CHECKING:
     from dscheck.histories.building import Builder
     from dscheck.histories.capture.recorder import Recorder
     from dscheck.histories.errors import HistoryError
-    from dscheck.histories.formats.columns.inference.questions import OpenQuestions
     from dscheck.histories.history import History
     from dscheck.histories.mappings.fields import fields_of, parse_value
+    from dscheck.histories.questions import OpenQuestions
     from dscheck.histories.reading import read
     from dscheck.simulation.crash.crash import crash
     from dscheck.simulation.crash.result import CrashTest
@@ -222,7 +222,7 @@ __getattr__, __dir__ = export_lazily(
         "histories.building": ["Builder"],
         "histories.capture.recorder": ["Recorder"],
         "histories.errors": ["HistoryError"],
-        "histories.formats.columns.inference.questions": ["OpenQuestions"],
+        "histories.questions": ["OpenQuestions"],
         "histories.history": ["History"],
         "histories.mappings.fields": ["fields_of", "parse_value"],
         "histories.reading": ["read"],

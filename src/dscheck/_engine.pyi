@@ -24,7 +24,7 @@ import numpy.typing as npt
 from dscheck.checker.search.temporal.formulas import FormulaQuestion
 
 type _FunctionTable = tuple[Any, ...]
-"""A `histories.formats.function_table.FunctionTable`. Importing it would make a cycle."""
+"""A `histories.function_table.FunctionTable`. Importing it would make a cycle."""
 type Buffer = npt.NDArray[Any] | array[int] | bytes | memoryview
 """A contiguous array of numbers. The element type depends on the parameter."""
 type Path = list[tuple[int, int]]

@@ -10,7 +10,7 @@ import pytest
 
 import dscheck
 from dscheck import DscheckError, Model, Verdict, always, explore, param, prove, var, verify
-from dscheck.histories.formats.encoding import format_json
+from dscheck.histories.encoding import format_json
 from dscheck.models.consensus.raft import Raft
 
 STALE = [("ann", "write", 1), ("ann", "write", 2), ("bob", "read", None, 1)]

@@ -12,7 +12,7 @@ import pytest
 from dscheck.common.lexicon import words
 from dscheck.common.lexicon.commands import STORE_COMMANDS
 from dscheck.common.lexicon.times import UNIT_WORDS
-from dscheck.histories.formats.columns.mapping import ROLES
+from dscheck.histories.column_roles import ROLES
 from support.source_tree import PACKAGE, format_location, parse_file
 
 RECOGNISERS = [
@@ -32,15 +32,15 @@ MAX_ADDED = 5
 """The most words that code may add to a list of the lexicon, or remove from it."""
 EXEMPT = {
     "common/dates.py": 1,  # weekdays
-    "histories/formats/columns/cells.py": 1,  # former names
+    "histories/tables/cells.py": 1,  # former names
     "histories/formats/columns/inference/missed_roles.py": 1,  # data types
     "histories/formats/columns/inference/schema.py": 1,  # dscheck's options
     "histories/formats/columns/key_value/versions.py": 1,  # HTTP's encodings
-    "histories/formats/columns/mapping.py": 3,  # former names; the syntax of `request.type` and `started_at`
+    "histories/column_roles.py": 3,  # former names; the syntax of `request.type` and `started_at`
     "histories/formats/columns/readers/json_rows.py": 6,  # the fields of other JSON formats
     "histories/formats/columns/readers/spans.py": 5,  # OpenTelemetry
     "histories/formats/columns/status/advice.py": 1,  # the meanings in the option `outcomes`
-    "histories/formats/columns/status/meanings.py": 1,  # the meanings in the option `outcomes`
+    "histories/tables/statuses.py": 1,  # the meanings in the option `outcomes`
     "histories/formats/columns/status/outcome_column.py": 2,  # dscheck's outcomes
     "histories/formats/columns/table.py": 1,  # former names
     "histories/unused_columns/clocks.py": 1,  # the syntax of a duration

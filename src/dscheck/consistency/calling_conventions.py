@@ -29,9 +29,9 @@ from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.consistency.verification import Verification
 from dscheck.histories.capture.option_effects import UNKNOWN_EFFECTS, Effect, classify_options
-from dscheck.histories.capture.watched_calls import KEY, WatchedCall, iter_watched, with_all_arguments
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import KEY, WatchedCall, iter_watched, with_all_arguments
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification
 
 _TRIALS_PER_SIGNATURE: Final = 20

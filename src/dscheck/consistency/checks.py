@@ -56,7 +56,7 @@ from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.consistency.workloads.result import WorkloadResult
 from dscheck.histories.accounting import count_omission
-from dscheck.histories.capture.watched_calls import MEMBERSHIP
+from dscheck.histories.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 

@@ -46,7 +46,7 @@ from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
 from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.histories.capture.options import LeftOutOption
-from dscheck.histories.formats.encoding import from_json, to_json
+from dscheck.histories.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import MAP, NIL
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own

@@ -60,7 +60,7 @@ from dscheck.histories.assertion_names import ASSERTIONS
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
 from dscheck.histories.history import History
-from dscheck.histories.sources.raw_input import describe_progress
+from dscheck.histories.normalize.raw_input import describe_progress
 
 if TYPE_CHECKING:
     from dscheck.consistency import orders

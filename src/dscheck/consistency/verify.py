@@ -67,9 +67,9 @@ from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.histories.history import History
+from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
-from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical, is_own
 from dscheck.specifications.specification import Specification

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
-from dscheck.histories.formats.encoding import to_json
+from dscheck.histories.encoding import to_json
 from dscheck.histories.history import EXCERPT, FINDINGS, NODE_FAILURES, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 

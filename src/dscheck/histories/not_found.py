@@ -28,10 +28,10 @@ from dscheck.common.lexicon.errors import PERHAPS_MISSING, SERVER_MISSING
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.alternatives import Mask, with_alternatives, with_doubts
-from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
 from dscheck.histories.history import FAIL, NEVER, OK, Alternative, History
 from dscheck.histories.remedies import StatusRemedy
 from dscheck.histories.values import Codes
+from dscheck.histories.watched_calls import WatchedCall, with_watched
 from dscheck.specifications.meanings import may_mean, select_names
 
 ERROR: Final = "not-found"

@@ -30,7 +30,6 @@ import numpy.typing as npt
 
 from dscheck._engine import Partitioner, cut_records, restore_records
 from dscheck.histories.alternatives import with_alternatives
-from dscheck.histories.capture.watched_calls import CallScanner, WatchedCall
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
 from dscheck.histories.formats.engine_columns import (
@@ -41,16 +40,17 @@ from dscheck.histories.formats.engine_columns import (
     extract_notes,
     mark_lines,
 )
-from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.jepsen.draining import expand_drains
+from dscheck.histories.function_table import FUNCTION_TABLE
 from dscheck.histories.history import History
+from dscheck.histories.normalize.raw_input import CHUNK_BYTES
+from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.simultaneous_calls import doubt_order_of_instants
-from dscheck.histories.sources.raw_input import CHUNK_BYTES
-from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.stored_readings import StoredAlternative, export_alternatives, restore_alternatives
 from dscheck.histories.vocabulary import Vocabulary, use_vocabulary
+from dscheck.histories.watched_calls import CallScanner, WatchedCall
 
 _MAX_BUCKETS: Final = 1024
 """The most buckets that one pass writes.

@@ -20,8 +20,8 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.common.lazy import LazyModule
+from dscheck.histories.encoding import format_json
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import History
 from dscheck.histories.reading import Source, finish_reading, read
 from dscheck.histories.vocabulary import current_vocabulary, use_vocabulary

@@ -34,10 +34,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from dscheck.common.lazy import LazyModule
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.accounting import with_account
+from dscheck.histories.column_roles import parse_mapping
 from dscheck.histories.errors import HistoryError, WrongOption, advise_draft, advise_draft_instead
 from dscheck.histories.formats import detection
-from dscheck.histories.formats.columns.inference.questions import OpenQuestions
-from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.engine_columns import Parse
 from dscheck.histories.formats.jepsen.maelstrom import with_workload, with_workload_of_sample
 from dscheck.histories.history import History
@@ -50,12 +49,13 @@ from dscheck.histories.normalize.folders import (
     split_history_files,
 )
 from dscheck.histories.normalize.logfmt import parse_logfmt
-from dscheck.histories.normalize.stage import Stage, compile_ignore_lines
+from dscheck.histories.normalize.raw_input import is_stream
+from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.normalize.text import check_encoding
+from dscheck.histories.normalizing import Stage, compile_ignore_lines
+from dscheck.histories.questions import OpenQuestions
 from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.files import read_head
-from dscheck.histories.sources.raw_input import is_stream
-from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.sources.streams import as_regular_files, open_stream
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import Names, Pairs, Vocabulary, has_own_functions, use_vocabulary

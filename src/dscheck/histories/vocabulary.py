@@ -26,7 +26,7 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import WrongOption
-from dscheck.histories.formats.function_table import FUNCTION_TABLE, FunctionTable
+from dscheck.histories.function_table import FUNCTION_TABLE, FunctionTable
 from dscheck.histories.history import History, change_versioned
 
 Pairs = str | Mapping[Any, str] | None

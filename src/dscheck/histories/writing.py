@@ -17,7 +17,6 @@ from typing import IO, Any, Final
 from dscheck.common.account import Omission
 from dscheck.common.files import atomic_write
 from dscheck.histories.capture.options import without_options
-from dscheck.histories.capture.watched_calls import iter_watched
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.jepsen.maelstrom import with_workload
 from dscheck.histories.history import Alternative, History
@@ -30,6 +29,7 @@ from dscheck.histories.not_found import (
 )
 from dscheck.histories.reading import FORMATS_BY_NAME, format_module, formats
 from dscheck.histories.remedies import ColumnRemedy
+from dscheck.histories.watched_calls import iter_watched
 
 _FORMAT_BY_SUFFIX: Final = {
     ".csv": "csv",

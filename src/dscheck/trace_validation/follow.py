@@ -29,10 +29,10 @@ from dscheck.common.option_names import format_option
 from dscheck.common.options import from_arguments
 from dscheck.common.spelling import suggest
 from dscheck.histories.normalize.folders import extract_archives, list_files
+from dscheck.histories.normalize.raw_input import STANDARD_INPUT
+from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.normalize.text import check_encoding
-from dscheck.histories.sources.raw_input import STANDARD_INPUT
 from dscheck.histories.sources.records import ReadOptions
-from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.sources.streams import as_regular_files
 from dscheck.trace_validation.following.follower import follow_logs
 from dscheck.trace_validation.following.runs import follow_runs

@@ -12,9 +12,9 @@ from typing import Any
 import numpy as np
 import pytest
 
-from dscheck.histories.formats.columns.cells import UNITS, parse_time
 from dscheck.histories.formats.columns.readers import json_rows
 from dscheck.histories.sources.column import MISSING, Column, EncodedCells
+from dscheck.histories.tables.cells import UNITS, parse_time
 from support.sampling import scale_count
 
 CELLS = [1, True, 1.0, "1", "", MISSING, None, 0.0, -0.0, 0.5, "é", [1], [True], {"a": 1}, {"a": 1.0}, 2**70]

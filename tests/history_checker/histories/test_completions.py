@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from dscheck import Builder, Invoke, Return, Verdict, read, verify
+from dscheck.histories.encoding import format_edn
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import format_edn
 from dscheck.histories.history import OUTCOMES, History
 from dscheck.histories.python_objects import to_history
 from history_checker.rows import join_rows

@@ -14,11 +14,11 @@ import pytest
 from dscheck import Builder, Verdict, read, verify
 from dscheck.common.account import Account, Omission
 from dscheck.histories.alternatives import fail_operations
-from dscheck.histories.capture.watched_calls import Option, WatchedCall, iter_watched, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.native.header import _HINTS
 from dscheck.histories.history import Alternative, Event, History, Metadata
 from dscheck.histories.reading import formats
+from dscheck.histories.watched_calls import Option, WatchedCall, iter_watched, with_watched
 from dscheck.histories.writing import write
 from dscheck.specifications.functions import reader, writer
 from dscheck.specifications.specification import REFUSED, Call, Specification

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.normalize.raw_input import CHUNK_BYTES
 from dscheck.histories.reading import FORMATS_BY_NAME, read
-from dscheck.histories.sources.raw_input import CHUNK_BYTES
 
 LONG = "a" * 70_000
 """Longer than the chunk that is read for format detection."""

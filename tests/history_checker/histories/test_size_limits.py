@@ -13,9 +13,10 @@ from dscheck import verify
 from dscheck.cli import main
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.json_names import FieldScanner, scan_fields
+from dscheck.histories.normalize import size_limits
+from dscheck.histories.normalize.size_limits import SizeLimits, SizeMeter
 from dscheck.histories.reading import read
-from dscheck.histories.sources import files, size_limits
-from dscheck.histories.sources.size_limits import SizeLimits, SizeMeter
+from dscheck.histories.sources import files
 from support.command import CliRunner, dscheck
 
 LINE = b'{"process": 0, "function": "write", "argument": 1, "call": 1, "return": 2}\n'

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.readers import comma_separated, json_rows
 from dscheck.histories.sources import rows as text_tables
 from dscheck.histories.sources.column import EncodedCells
 from dscheck.histories.sources.files import read_chunks
+from dscheck.histories.sources.nested import flatten_columns
 from support.sampling import scale_count
 
 CSV_CELLS = ["", "", "1", "put", "x", " y ", "é€", '"a,b"', '"say ""no"""', '"two\nlines"', '""', 'a"b', "op"]

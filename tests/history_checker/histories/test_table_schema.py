@@ -12,11 +12,11 @@ import pytest
 
 from dscheck import Verdict, read, verify
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.fields import Field, group_rows
-from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.reading import read_mapped_table
 from dscheck.histories.history import History
+from dscheck.histories.questions import OpenQuestions
 from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.tables.fields import Field, group_rows
 from support.command import dscheck
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dscheck.common.errors import DscheckError
-from dscheck.histories.formats.encoding import format_edn, to_json
+from dscheck.histories.encoding import format_edn, to_json
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
 from dscheck.histories.values import SET, Values

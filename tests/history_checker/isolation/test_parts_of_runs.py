@@ -13,8 +13,8 @@ import pytest
 
 from dscheck import Verdict, read, verify
 from dscheck.consistency.definitions.isolation_levels import canonicalize
+from dscheck.histories.encoding import format_edn
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import format_edn
 from dscheck.histories.history import History, Operation
 from history_checker.brute.isolation import find_satisfied_levels
 from history_checker.isolation.generators import generate_history

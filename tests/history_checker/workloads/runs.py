@@ -3,7 +3,7 @@
 import json
 from typing import Any, NamedTuple
 
-from dscheck.histories.formats.encoding import format_edn
+from dscheck.histories.encoding import format_edn
 
 FORMS = ("edn", "txt", "json")
 

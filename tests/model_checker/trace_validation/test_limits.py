@@ -42,8 +42,8 @@ def test_size_limits_can_be_set(name):
 
 @pytest.mark.slow
 def test_raised_limit_admits_a_log_above_the_default(monkeypatch):
-    monkeypatch.setattr("dscheck.histories.sources.size_limits.ALWAYS_ALLOWED_BYTES", 20)
-    monkeypatch.setattr("dscheck.histories.sources.size_limits.MAX_RATIO", 1)
+    monkeypatch.setattr("dscheck.histories.normalize.size_limits.ALWAYS_ALLOWED_BYTES", 20)
+    monkeypatch.setattr("dscheck.histories.normalize.size_limits.MAX_RATIO", 1)
     assert dscheck("follow", MODEL, "run.gz").exit_code == 4
     assert dscheck("follow", MODEL, "run.gz", "--max-size", "1K").exit_code == 0
 

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 ADVICE = re.compile(r"""(?<!\{)\{(\w+)=[^{}]*\}|\{\{(\w+)=|format_option\(["'](\w+)""")
 """An option in the `fix` of a HistoryError, or in a call of `format_option`."""
 TEXT_READERS = (
-    "histories/sources/size_limits.py",
+    "histories/normalize/size_limits.py",
     "histories/sources/files.py",
     "histories/normalize/text.py",
 )

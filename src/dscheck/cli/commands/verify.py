@@ -42,8 +42,8 @@ from dscheck.consistency.levels import NAMES, split_levels
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import run
+from dscheck.histories.encoding import from_json, parse_fraction
 from dscheck.histories.errors import advise_draft
-from dscheck.histories.formats.encoding import from_json, parse_fraction
 from dscheck.histories.history import History
 from dscheck.histories.remedies import StatusRemedy
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name

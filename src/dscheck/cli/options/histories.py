@@ -35,8 +35,8 @@ from dscheck.common.shared_options import FORMAT, MAPPING
 from dscheck.common.text import Line
 from dscheck.histories.errors import WrongOption, use_draft_command
 from dscheck.histories.history import History
+from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.reading import FORMATS_BY_NAME, build_read_options, open_files, read
-from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import DECIMALS, use_vocabulary
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ They are searched for in a message in lower case, as `words.normalise_cell` retu
 >>> bool(TIMEOUT_TEXT.search("context deadline exceeded")), bool(REJECTION_TEXT.search("write conflict"))
 (True, True)
 
-A message may match several patterns. `histories/formats/columns/status/meanings.py` decides which one counts.
+A message may match several patterns. `histories/tables/statuses.py` decides which one counts.
 
 The numbers in the patterns are status codes:
 

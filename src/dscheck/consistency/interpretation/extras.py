@@ -22,9 +22,9 @@ from dscheck.consistency.interpretation.python_containers import (
 )
 from dscheck.consistency.interpretation.queue_status import drop_status_calls, find_cleared_keys
 from dscheck.histories.capture.options import LeftOutOption, without_options
-from dscheck.histories.capture.watched_calls import iter_watched, with_all_arguments
 from dscheck.histories.history import History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
+from dscheck.histories.watched_calls import iter_watched, with_all_arguments
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, Specification
 

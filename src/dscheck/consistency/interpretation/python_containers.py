@@ -18,9 +18,9 @@ import numpy as np
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.interpretation.function_names import rename_functions
 from dscheck.histories.capture.options import LeftOutOption
-from dscheck.histories.capture.watched_calls import INITIAL_ENTRY, MEMBERSHIP, iter_watched
 from dscheck.histories.history import History, renumber_positions, select_rows
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import INITIAL_ENTRY, MEMBERSHIP, iter_watched
 
 _DEQUE_FUNCTIONS: Final = {
     "append": "push_back",

@@ -23,9 +23,9 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account
 from dscheck.histories.accounting import count_omission
-from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.histories.history import FAIL, NEVER, OK, History, renumber_positions, select_rows
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import MEMBERSHIP
 from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import PUTS_AND_TAKES, match_functions, select_names
 

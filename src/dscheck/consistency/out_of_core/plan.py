@@ -27,7 +27,6 @@ from dscheck.consistency.type_interface.registry import get_data_type
 from dscheck.consistency.workloads.workload import Scope
 from dscheck.histories.absent_words import apply_declared_words
 from dscheck.histories.capture.option_effects import Effect, classify_options
-from dscheck.histories.capture.watched_calls import KEY, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.jepsen.maelstrom import UNDETECTED
 from dscheck.histories.history import OK, History
@@ -35,6 +34,7 @@ from dscheck.histories.keyed_triples import may_have_keyed_triples
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
 from dscheck.histories.unwritten_values import has_mixed_reads
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import KEY, with_watched
 from dscheck.specifications.catalogue import by_name, is_own
 from dscheck.specifications.specification import Specification
 

@@ -9,7 +9,6 @@
     proxies             wraps its methods
     parameters          splits the arguments of a call into key, value and options
     read_errors         decides whether an exception may mean "not found"
-    watched_calls       stores the options in the file, and reads them back
     options             when the history is checked, removes the options and notes what they may have done
     option_effects      guesses that from an option's name
     conditional_calls   resolves conditional writes, and reads with a default

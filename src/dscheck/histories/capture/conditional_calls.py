@@ -21,9 +21,9 @@ from dscheck.common.lexicon.options import (
     NEEDS_PRESENCE,
 )
 from dscheck.histories.capture.option_effects import Effect
-from dscheck.histories.capture.watched_calls import iter_watched
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import iter_watched
 from dscheck.specifications import functions
 from dscheck.specifications.functions import ArgumentKind, Function
 from dscheck.specifications.meanings import select_names

@@ -26,8 +26,8 @@ from weakref import WeakSet
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import back_up_foreign
-from dscheck.histories.capture.watched_calls import FIELD
-from dscheck.histories.formats.encoding import to_json
+from dscheck.histories.encoding import to_json
+from dscheck.histories.watched_calls import FIELD
 
 _FLUSH_SECONDS: Final = 0.2
 _HEADER_START: Final = b'{"dscheck": 1, "truncated": '

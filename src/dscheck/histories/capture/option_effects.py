@@ -21,7 +21,7 @@ from dscheck.common.lexicon.options import (
     SPREADING_OPTIONS,
 )
 from dscheck.common.lexicon.words import split_identifier
-from dscheck.histories.capture.watched_calls import Option, WatchedCall
+from dscheck.histories.watched_calls import Option, WatchedCall
 
 
 class Effect(Enum):

@@ -25,10 +25,10 @@ from dscheck.common.account import Account, name_doubt
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.capture.conditional_calls import mark_calls, resolve_outcomes, stores_or_adds
 from dscheck.histories.capture.option_effects import UNKNOWN_EFFECTS, Effect, classify_options
-from dscheck.histories.capture.watched_calls import iter_watched
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import iter_watched
 
 
 class LeftOutOption(NamedTuple):

@@ -26,9 +26,9 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.annotations import read_signature
 from dscheck.histories.capture.log_file import snapshot_json
-from dscheck.histories.capture.watched_calls import KEY, Option, WatchedCall
-from dscheck.histories.formats.encoding import from_json
+from dscheck.histories.encoding import from_json
 from dscheck.histories.not_found import is_plain_read
+from dscheck.histories.watched_calls import KEY, Option, WatchedCall
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
 from dscheck.specifications.meanings import may_mean
 

@@ -28,8 +28,8 @@ from typing import Any, Final, Protocol
 from dscheck.histories.capture.log_file import Json, snapshot_json
 from dscheck.histories.capture.parameters import Parameters
 from dscheck.histories.capture.read_errors import ErrorTypes, list_not_found_types, may_mean_not_found
-from dscheck.histories.capture.watched_calls import FIELD, INITIAL_ENTRY, MEMBERSHIP
 from dscheck.histories.not_found import RAISED, is_named_like_a_read, is_plain_read
+from dscheck.histories.watched_calls import FIELD, INITIAL_ENTRY, MEMBERSHIP
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 _MISSING: Final = object()

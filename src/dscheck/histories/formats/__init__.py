@@ -11,8 +11,6 @@
 The engine parses the native format and Jepsen's. They share:
 
     json_names       scans field names, to distinguish their JSON files
-    function_table   describes the known functions to the engine
     engine_columns   runs the engine's parser, and turns its output into a `History`
-    encoding         writes values as JSON or EDN
     log_entries      flattens a history into events, for the writers
 """

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from dscheck.common.lazy import LazyModule
-from dscheck.histories.formats.columns.mapping import assign_roles, is_history
+from dscheck.histories.column_roles import assign_roles, is_history
 from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields, scan_first_fields
 from dscheck.histories.normalize.archives import ZIP_MAGIC, is_workbook
 from dscheck.histories.normalize.text import is_binary
@@ -23,10 +23,9 @@ from dscheck.histories.sources.magic_numbers import PARQUET_MAGIC, is_duckdb, is
 from dscheck.histories.sources.table_header import find_header
 
 if TYPE_CHECKING:
-    from dscheck.histories.formats.columns import nested
-    from dscheck.histories.sources import column
+    from dscheck.histories.sources import column, nested
 else:
-    nested = LazyModule("dscheck.histories.formats.columns.nested")
+    nested = LazyModule("dscheck.histories.sources.nested")
     column = LazyModule("dscheck.histories.sources.column")
 
 _JEPSEN_FIELDS: Final = {"index", "op-index", "link"}

@@ -21,7 +21,6 @@ import numpy.typing as npt
 from dscheck._engine import ParseError, Reader
 from dscheck.common.account import Account, Guess
 from dscheck.histories.accounting import count_omission, name_omission, with_account
-from dscheck.histories.capture.watched_calls import CallScanner
 from dscheck.histories.errors import ErrorKind, HistoryError, WrongOption
 from dscheck.histories.faults import Note
 from dscheck.histories.history import FINDINGS, Event, History, MicroOperations
@@ -30,6 +29,7 @@ from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.sources.locations import split_indices, unpack_index_errors
 from dscheck.histories.values import LazyAtoms, Values
 from dscheck.histories.vocabulary import current_vocabulary
+from dscheck.histories.watched_calls import CallScanner
 
 Columns = Mapping[str, Any]
 """The bytes of each column by name, as `dscheck._engine.Reader.finish` returns them."""

@@ -21,7 +21,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.mappings import Invoke, Op, Return
 from dscheck.histories.building import find_changed_step
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.parsing.typed_cells import list_steps
+from dscheck.histories.formats.columns.typed_cells import list_steps
 
 Item = Op | Invoke | Return
 

@@ -34,9 +34,9 @@ from typing import Any, Final
 from dscheck.common.account import Omission
 from dscheck.common.lexicon.cells import ALL_BOOLEANS
 from dscheck.histories.accounting import count_omission
-from dscheck.histories.formats.columns import cells
 from dscheck.histories.mappings.splitting import split_fields
 from dscheck.histories.sources.column import MISSING, Column
+from dscheck.histories.tables import cells
 
 FieldPath = tuple[Any, ...]
 """The names that lead to a nested field."""

@@ -3,8 +3,8 @@
 A gzipped log with the line `12:00:01 INFO {"f": "read"}`, for example, reaches the reader as `{"f": "read"}`.
 
     folders       selects the files of a history; `archives` extracts zip and tar files
-    compression   decompresses a file
-    stage         selects and chains these conversions:
+    raw_input     opens a file, within the `size_limits`
+    compression   decompresses it, and `histories.normalizing` then chains these conversions:
       text        to UTF-8
       docker      unwraps the output of a container
       pasted      removes ellipses and Markdown from a short Jepsen history

@@ -15,8 +15,8 @@ from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING, Final
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.sources.raw_input import CHUNK_BYTES, read_decompressed
-from dscheck.histories.sources.size_limits import current_limits
+from dscheck.histories.normalize.raw_input import CHUNK_BYTES, read_decompressed
+from dscheck.histories.normalize.size_limits import current_limits
 
 if TYPE_CHECKING:
     from zipfile import ZipFile

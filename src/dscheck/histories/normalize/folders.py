@@ -30,7 +30,7 @@ from dscheck.common.stored import RUN
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.archives import ZIP_MAGIC, extract, has_archive_magic, is_workbook
-from dscheck.histories.sources.raw_input import read_decompressed
+from dscheck.histories.normalize.raw_input import read_decompressed
 
 Scorer = Callable[[Path], int]
 """Returns the highest score, from 0 to 100, with which any format recognises a file."""

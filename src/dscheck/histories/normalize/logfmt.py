@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from dscheck.common.account import Guess
-from dscheck.histories.formats.columns.mapping import is_history
+from dscheck.histories.column_roles import is_history
 from dscheck.histories.normalize.lines import rewrite_lines
 from dscheck.histories.normalize.objects import collect_words
 from dscheck.histories.normalize.other_lines import drop_other_line

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
+from dscheck.histories.column_roles import ROLES, assign_roles
 from dscheck.histories.normalize.report import NO_OPERATION, Report
 
 IGNORE_FIX: Final = "repair it or, if it is no operation, skip such lines with {ignore_lines=REGEX}"

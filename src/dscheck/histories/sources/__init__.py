@@ -2,8 +2,7 @@
 
 Bytes:
 
-    raw_input        opens and decompresses a file, within the `size_limits`
-    files            normalises its content, and yields chunks, lines or text
+    files            normalises the content of a file, and yields chunks, lines or text
     streams          copies pipes, which can be read only once
     magic_numbers    identify the binary files that hold tables
     locations        line numbers in a history of several files
@@ -18,6 +17,7 @@ Columns, for the reader of tables:
     json_objects, workbook, parquet, databases   load the other formats; `libraries` imports their packages
     wrapped          finds a table inside a JSON document; `json_paths` follows paths in one
     initial_fields   finds initial values in the fields beside that table
+    nested           flattens columns of maps
     concatenation    joins the tables of several files
 
 One dict at a time, for a mapping in `verify` or `follow`:

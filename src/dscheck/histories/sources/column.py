@@ -24,7 +24,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import Cells
-from dscheck.histories.formats.encoding import parse_fraction
+from dscheck.histories.encoding import parse_fraction
 from dscheck.histories.sources.plain_times import PlainTimes, parse_plain_times
 
 Codes = npt.NDArray[np.int32]

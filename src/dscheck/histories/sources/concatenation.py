@@ -24,12 +24,12 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import MISSING, Column
 from dscheck.histories.sources.locations import get_line_offset
+from dscheck.histories.sources.nested import flatten_columns
 from dscheck.histories.sources.rows import Rows
 
 _FILE_COLUMN: Final = "file name"

@@ -15,8 +15,8 @@ from typing import Any, Final
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission
+from dscheck.histories.column_roles import is_history
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.mapping import is_history
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional

@@ -18,9 +18,9 @@ from typing import Final
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.lines import iter_blocks
+from dscheck.histories.normalize.raw_input import CHUNK_BYTES, read_decompressed
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.normalize.text import normalise_text
-from dscheck.histories.sources.raw_input import CHUNK_BYTES, read_decompressed
 
 Normaliser = Callable[[Path, Iterator[bytes]], Iterator[bytes]]
 """Takes the path and the decompressed chunks of a file, and returns the chunks for the format's reader."""

@@ -13,8 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from dscheck.histories.encoding import parse_fraction
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.sources.files import read_text
 
 Object = dict[str, Any]

@@ -18,7 +18,7 @@ from itertools import islice
 from typing import Final
 
 from dscheck.common.formatting import plural
-from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.normalize.other_lines import IGNORE_FIX, OperationWords, drop_other_line, refuse_line
 from dscheck.histories.normalize.report import REPEATED_HEADER, Report
 from dscheck.histories.sources.column import Column

@@ -7,10 +7,10 @@ from typing import Any
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.report import Report
+from dscheck.histories.normalize.size_limits import current_limits
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.libraries import BATCH_ROWS, import_optional
 from dscheck.histories.sources.rows import Rows
-from dscheck.histories.sources.size_limits import current_limits
 
 
 def load_parquet(path: Path) -> Rows:

@@ -33,11 +33,11 @@ from dscheck.histories.normalize.docker import is_docker_log, unwrap_docker_log
 from dscheck.histories.normalize.lines import drop_matching, iter_blocks
 from dscheck.histories.normalize.logfmt import find_pairs, parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
+from dscheck.histories.normalize.raw_input import is_stream, read_decompressed
 from dscheck.histories.normalize.report import NO_RECORD, Report, list_omissions
 from dscheck.histories.normalize.text import is_binary, normalise_text
 from dscheck.histories.sources.files import peek
 from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
-from dscheck.histories.sources.raw_input import is_stream, read_decompressed
 from dscheck.histories.sources.table_header import Header, find_header, take_first_line
 from dscheck.histories.sources.table_records import (
     SKIP_FIX,

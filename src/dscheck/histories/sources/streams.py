@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.normalize.raw_input import CHUNK_BYTES, STANDARD_INPUT, convert_read_errors, is_stream
+from dscheck.histories.normalize.size_limits import SizeMeter, current_limits
 from dscheck.histories.sources.files import read_chunks
-from dscheck.histories.sources.raw_input import CHUNK_BYTES, STANDARD_INPUT, convert_read_errors, is_stream
-from dscheck.histories.sources.size_limits import SizeMeter, current_limits
 
 _HEAD_CHUNKS: Final = 16
 """The number of a stream's chunks that are used to detect its format."""

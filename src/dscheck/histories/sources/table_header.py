@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from dscheck.histories.formats.columns.mapping import ROLES, is_history
+from dscheck.histories.column_roles import ROLES, is_history
 from dscheck.histories.sources.table_lines import BARS, COMMENT, DECLARATION, split_header
 
 MAX_TITLE_LINES: Final = 1000

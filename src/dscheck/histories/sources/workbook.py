@@ -23,8 +23,8 @@ from xml.parsers import expat
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.normalize.archives import check_zip, open_zip
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.rows import Rows, collect_rows

@@ -19,15 +19,15 @@ from typing import Any, Final
 from dscheck.common.account import Guess
 from dscheck.common.formatting import plural
 from dscheck.histories.accounting import name_omission
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.objects import parse_json_object
 from dscheck.histories.normalize.report import Report
 from dscheck.histories.sources.column import MISSING, Column, transpose
 from dscheck.histories.sources.initial_fields import INITIAL
 from dscheck.histories.sources.json_paths import find_items, iter_fields, list_record_paths
+from dscheck.histories.sources.nested import flatten_columns
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.sources.table_header import is_header
 from dscheck.histories.vocabulary import current_vocabulary

@@ -11,7 +11,7 @@ from dscheck.common.lexicon.options import GUARANTEE_OPTIONS
 from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS
 from dscheck.common.lexicon.words import split_name
 from dscheck.histories.alternatives import forget_outcomes
-from dscheck.histories.formats.columns.status.meanings import lookup_status
+from dscheck.histories.tables.statuses import lookup_status
 from dscheck.histories.unused_columns.correlations import Correlation, empty_results, format_functions
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.parameters import MAX_OPTIONS

@@ -18,8 +18,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.formats.columns.fields import count_groups, group_rows
 from dscheck.histories.retries import merge_attempts
+from dscheck.histories.tables.fields import count_groups, group_rows
 from dscheck.histories.unused_columns.correlations import Correlation
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.sample import Sample, collect_cells, is_default

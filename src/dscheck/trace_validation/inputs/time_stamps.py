@@ -23,7 +23,7 @@ from typing import Any, Final
 
 from dscheck.common.dates import DATE_PREFIX, HALF_OF_DAY, LEAP_YEAR, find_date, parse_day, to_plain
 from dscheck.common.lexicon.times import UTC_NAMES
-from dscheck.histories.formats.columns.cells import parse_time
+from dscheck.histories.tables.cells import parse_time
 
 Time = int | float | Decimal
 

@@ -9,14 +9,10 @@ returned. The result is a history in which Ann's `put(x, 1)` succeeds, and Bob's
 
     readers/     the file formats, each of which loads a `Table`
     table        `Table`: the columns and their roles
-    fields       `Field`: one column with its header; operations on whole columns
-    cells        parses and formats single cells
     functions    the function of each row, and its built-in declaration
-    mapping      the column roles (`ROLES`), and how headers and the option `columns` assign them
-    nested       flattens columns of maps
     reading      the entry point, which takes a table through these stages:
       inference/   infers the `Schema` from the cells: the kind of rows, more roles, units
-      parsing/     parses the column of each role into an array
+      typed_cells  `Cells`: an array for each role, whose column `parsing/` parses
       rows/        makes operations of the rows, with the outcomes that `status/` gives them
       assembly     adds the doubts, the alternative readings and the account
     key_value/   adds the versions, conditions and times to live of a key-value store

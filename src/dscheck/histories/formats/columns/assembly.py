@@ -22,13 +22,11 @@ from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import apply_differences, with_alternatives, with_doubts
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import count_groups
 from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.parsing.typed_cells import Cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import OVERLAP_FIX, read_event_rows
 from dscheck.histories.formats.columns.rows.expiry import allow_expiry
@@ -43,10 +41,12 @@ from dscheck.histories.formats.columns.status.advice import advise_on_status
 from dscheck.histories.formats.columns.status.refusals import correct_guesses
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.typed_cells import Cells
 from dscheck.histories.history import NO_PROCESSES, Alternative, History
 from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.simultaneous_calls import doubt_moved_instants
 from dscheck.histories.sources.column import Column
+from dscheck.histories.tables.fields import count_groups
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.unwritten_values import with_misread_values
 from dscheck.histories.url_keys import doubt_queries_in_keys

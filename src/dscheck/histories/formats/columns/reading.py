@@ -28,9 +28,9 @@ from dscheck.common.account import Omission
 from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
+from dscheck.histories.column_roles import Roles, assign_roles, parse_mapping, strip_units
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.assembly import assemble_history
-from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.inference.schema import infer_schema, rename_functions
 from dscheck.histories.formats.columns.key_value.recognition import (
     needs_versioned,
@@ -38,16 +38,16 @@ from dscheck.histories.formats.columns.key_value.recognition import (
     separate_watches,
 )
 from dscheck.histories.formats.columns.key_value.translation import translate
-from dscheck.histories.formats.columns.mapping import Roles, assign_roles, parse_mapping, strip_units
-from dscheck.histories.formats.columns.parsing.typed_cells import parse_cells
 from dscheck.histories.formats.columns.readers.porcupine import drop_unset_clients
 from dscheck.histories.formats.columns.status.refusals import (
     mark_conditions,
     with_conditions,
 )
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.typed_cells import parse_cells
 from dscheck.histories.history import UNREAD_VERSIONS, History, change_versioned
 from dscheck.histories.normalize.report import list_omissions
+from dscheck.histories.questions import OpenQuestions
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.concatenation import concatenate
 from dscheck.histories.sources.initial_fields import with_initial_fields

@@ -19,17 +19,17 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.histories.column_roles import Roles, assign_roles, strip_units
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.cells import is_error, parse_outcome
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions
-from dscheck.histories.formats.columns.mapping import Roles, assign_roles, strip_units
-from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.parsing.intervals import Clock
 from dscheck.histories.formats.columns.parsing.times import Times, Units, check_times, infer_units
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES, Syntax, infer_syntax
 from dscheck.histories.history import FAIL, INFO
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.sources.nested import flatten_columns
+from dscheck.histories.tables.cells import is_error, parse_outcome
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import NIL, Codes, Values
 from dscheck.histories.vocabulary import current_vocabulary
 

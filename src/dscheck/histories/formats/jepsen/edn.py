@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final
 
-from dscheck.histories.formats.encoding import format_edn, format_edn_keyword
+from dscheck.histories.encoding import format_edn, format_edn_keyword
 from dscheck.histories.formats.engine_columns import Parse, parse_file
 from dscheck.histories.formats.jepsen.reading import read_jepsen, read_jepsen_files
 from dscheck.histories.formats.jepsen.writing import iter_jepsen_operations

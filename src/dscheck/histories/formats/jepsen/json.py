@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final
 
-from dscheck.histories.formats.encoding import format_json, format_plain_json
+from dscheck.histories.encoding import format_json, format_plain_json
 from dscheck.histories.formats.engine_columns import Parse, parse_file
 from dscheck.histories.formats.jepsen.reading import read_jepsen, read_jepsen_files
 from dscheck.histories.formats.jepsen.writing import iter_jepsen_operations

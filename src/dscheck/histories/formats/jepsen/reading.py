@@ -30,9 +30,9 @@ import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, guess_initial_value, with_account
+from dscheck.histories.encoding import format_edn
 from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import Note, pair_nemesis_faults
-from dscheck.histories.formats.encoding import format_edn
 from dscheck.histories.formats.engine_columns import (
     Columns,
     Parse,

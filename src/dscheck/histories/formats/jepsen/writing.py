@@ -18,9 +18,9 @@ import numpy as np
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import get_stop_action
-from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
+from dscheck.histories.function_table import FUNCTION_TABLE
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
 from dscheck.histories.keyed_triples import has_keyed_triples
 from dscheck.histories.not_found import ERROR, mark_not_found

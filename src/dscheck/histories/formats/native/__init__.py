@@ -30,10 +30,9 @@ import numpy as np
 from dscheck.common.account import Guess, Omission
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.alternatives import with_alternatives
-from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
+from dscheck.histories.encoding import format_json, from_json
 from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.faults import pair_marked_faults
-from dscheck.histories.formats.encoding import format_json, from_json
 from dscheck.histories.formats.engine_columns import (
     Columns,
     Parse,
@@ -57,6 +56,7 @@ from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_H
 from dscheck.histories.history import History
 from dscheck.histories.stored_readings import restore_alternatives, restore_doubts
 from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
+from dscheck.histories.watched_calls import FIELD, CallScanner, with_watched
 
 NAME: Final = "jsonl"
 SUMMARY: Final = "dscheck's own: one JSON object per line, for each event or each operation"

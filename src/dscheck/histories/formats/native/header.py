@@ -29,8 +29,8 @@ from typing import Any, Final
 from dscheck.common.account import Account
 from dscheck.common.stored import HISTORY
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
+from dscheck.histories.encoding import parse_fraction
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.settling import SETTLING_HINT
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, VERSION

@@ -26,7 +26,6 @@ from dscheck.common.account import Account
 from dscheck.histories.alternatives import Change, with_alternatives
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS
 from dscheck.histories.building import Builder
-from dscheck.histories.capture.watched_calls import iter_watched, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.engine_columns import mark_lines
 from dscheck.histories.history import (
@@ -47,6 +46,7 @@ from dscheck.histories.stored_readings import (
     restore_alternatives,
     restore_doubts,
 )
+from dscheck.histories.watched_calls import iter_watched, with_watched
 
 _SEPARATE_CLOCKS: Final = (
     "the files were recorded with separate clocks, so only the order within each process is known; if their "

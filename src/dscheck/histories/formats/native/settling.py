@@ -18,8 +18,8 @@ import numpy as np
 
 from dscheck.common.account import Omission
 from dscheck.histories.building import positions
+from dscheck.histories.encoding import format_json
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import format_json
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Alternative, History
 from dscheck.histories.stored_readings import VALUE_FIELDS, Lines
 

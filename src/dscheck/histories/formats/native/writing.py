@@ -22,11 +22,10 @@ import numpy.typing as npt
 
 from dscheck.common.stored import HISTORY
 from dscheck.histories.building import positions
-from dscheck.histories.capture.watched_calls import FIELD
-from dscheck.histories.formats.encoding import format_json, to_json
-from dscheck.histories.formats.function_table import FUNCTION_TABLE
+from dscheck.histories.encoding import format_json, to_json
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.formats.native.settling import SETTLING_HINT, export_settling
+from dscheck.histories.function_table import FUNCTION_TABLE
 from dscheck.histories.history import (
     FROM_JEPSEN,
     FROM_LINCHECK,
@@ -41,6 +40,7 @@ from dscheck.histories.history import (
 from dscheck.histories.not_found import ERROR, RAISED, mark_not_found, without_not_found
 from dscheck.histories.stored_readings import Lines, export_alternatives, export_doubts, restore_doubts
 from dscheck.histories.values import NIL
+from dscheck.histories.watched_calls import FIELD
 
 VERSION: Final = HISTORY.version
 TOP_LEVEL_HINTS: Final = ("datatype", "initial", "incomplete")

@@ -22,9 +22,9 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.lexicon.commands import ARROW_EVENTS, CALL_EVENTS, RETURN_EVENTS
 from dscheck.common.lexicon.words import split_name
-from dscheck.histories.formats.columns.status.meanings import Status, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field, Sample
+from dscheck.histories.tables.statuses import Status, lookup_status
 
 _MIN_PAIRS: Final = 8
 """Fewer records may alternate by chance."""

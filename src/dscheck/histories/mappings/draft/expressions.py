@@ -20,10 +20,10 @@ from textwrap import wrap
 from typing import Any, Final
 
 from dscheck.common.text import escape_unprintable
-from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
+from dscheck.histories.tables.cells import is_empty
 
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (

@@ -22,13 +22,13 @@ import numpy.typing as npt
 
 from dscheck.common.lexicon.headers import ADDRESS_WORDS, CLIENT_WORDS
 from dscheck.common.lexicon.times import END_WORDS, START_WORDS
-from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.mappings.draft.sample import URL, Field
 from dscheck.histories.mappings.draft.series import (
     Numbers,
     Series,
     share_rising,
 )
+from dscheck.histories.tables.cells import UNITS
 
 Clients = npt.NDArray[np.intp]
 """A number for the client of each operation."""

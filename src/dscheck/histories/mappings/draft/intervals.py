@@ -20,7 +20,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.interval_candidates import (
     Candidate,
@@ -47,6 +46,7 @@ from dscheck.histories.mappings.draft.time_questions import (
     is_side_evident,
     iter_name_questions,
 )
+from dscheck.histories.tables.cells import UNITS
 
 _MIN_CONCURRENT: Final = 0.3
 """A log is concurrent if a greater share of its calls overlap the next call of any client."""

@@ -35,8 +35,11 @@ from dscheck.common.lexicon.errors import (
 from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS, ERROR_WORDS, TURNED_AWAY_STATUSES
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.formats.columns.cells import is_error
-from dscheck.histories.formats.columns.status.meanings import (
+from dscheck.histories.mappings.draft.guesses import Guesses, Reply
+from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
+from dscheck.histories.not_found import is_not_found_error
+from dscheck.histories.tables.cells import is_error
+from dscheck.histories.tables.statuses import (
     Status,
     are_codes,
     classify_code,
@@ -45,9 +48,6 @@ from dscheck.histories.formats.columns.status.meanings import (
     is_timeout_error,
     lookup_status,
 )
-from dscheck.histories.mappings.draft.guesses import Guesses, Reply
-from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
-from dscheck.histories.not_found import is_not_found_error
 from dscheck.specifications.functions import ArgumentKind, ResultKind
 
 _ERROR_NAMES: Final = ERROR_WORDS | {"threw", "thrown", "raised"}

@@ -24,13 +24,13 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.lexicon.commands import RESULT_MARKS
 from dscheck.common.lexicon.roles import ROLE_HEADERS
 from dscheck.common.lexicon.words import split_name
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 from dscheck.histories.mappings.splitting import split_fields
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
+from dscheck.histories.tables.cells import is_empty
 
 MAX_WORDS: Final = 40
 """A field with more distinct texts holds no functions, events or outcomes."""

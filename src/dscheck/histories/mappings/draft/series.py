@@ -31,10 +31,10 @@ from dscheck.common.lexicon.times import (
     UNIT_WORDS,
 )
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.formats.columns.parsing.times import UNIT_BY_DIGITS
 from dscheck.histories.formats.columns.reading import read_mapped_table
 from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.tables.cells import UNITS
 
 Numbers = npt.NDArray[np.float64]
 """One number for each operation; NaN where it is missing."""

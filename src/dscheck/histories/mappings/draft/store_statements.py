@@ -25,9 +25,7 @@ from dscheck.common.lexicon.commands import (
 from dscheck.common.lexicon.roles import STORE_ROLE_BY_HEADER
 from dscheck.common.lexicon.times import TTL_UNITS
 from dscheck.common.lexicon.words import normalise_cell, normalise_name, split_name
-from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.formats.columns.key_value.requests import parse_tag
-from dscheck.histories.formats.columns.status.meanings import Status, is_timeout_error, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, Statement, Store
 from dscheck.histories.mappings.draft.results import find_wrapped
 from dscheck.histories.mappings.draft.sample import Field
@@ -40,6 +38,8 @@ from dscheck.histories.mappings.draft.store_roles import (
     simplify_name,
     strip_tag,
 )
+from dscheck.histories.tables.cells import UNITS
+from dscheck.histories.tables.statuses import Status, is_timeout_error, lookup_status
 
 _CONDITION_ROLES: Final = ("if_absent", "if_present", "if_none_match", "if_value", "if_match")
 _SHORT_TTL_SECONDS: Final = 10

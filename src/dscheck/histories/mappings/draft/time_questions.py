@@ -15,7 +15,6 @@ from typing import Final
 
 import numpy as np
 
-from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.interval_candidates import (
     MAX_OVERLAP,
@@ -33,6 +32,7 @@ from dscheck.histories.mappings.draft.series import (
     Numbers,
     may_be_time,
 )
+from dscheck.histories.tables.cells import UNITS
 
 _MOST_OVERLAP: Final = 0.5
 """If a greater share of a client's calls overlap, the times are probably misread."""

@@ -31,12 +31,12 @@ from dscheck.common.lexicon.headers import (
     MEASURE_WORDS,
     VALUE_WORDS,
 )
-from dscheck.histories.formats.columns.status.meanings import is_timeout_error
 from dscheck.histories.mappings.draft.function_names import is_settling
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import URL, Field, determines, split_list
 from dscheck.histories.mappings.fields import parse_value
+from dscheck.histories.tables.statuses import is_timeout_error
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
 Candidates = dict[Field, set[str]]

@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 
 from dscheck.histories.capture.log_file import snapshot_json
 from dscheck.histories.capture.parameters import Parameters
-from dscheck.histories.capture.watched_calls import WatchedCall
 from dscheck.histories.not_found import is_named_like_a_read, is_not_found_error
+from dscheck.histories.watched_calls import WatchedCall
 from dscheck.testing.concurrency.objects.operations import SETTER, CallRecord, split_call
 from dscheck.testing.scheduling.actors import name_client
 

@@ -10,8 +10,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.capture.watched_calls import with_watched
 from dscheck.histories.python_objects import to_history
+from dscheck.histories.watched_calls import with_watched
 from dscheck.specifications.specification import Specification
 from dscheck.testing.concurrency.checking.history_records import to_history_record
 from dscheck.testing.concurrency.checking.linearization import Criterion

@@ -3,5 +3,4 @@
 schema         `infer_schema`, the entry point
 row_kinds      decides whether a row is an operation, an event or a micro-operation
 missed_roles   finds the columns whose role may have been overlooked
-questions      reports all ambiguities in one error
 """

@@ -25,15 +25,15 @@ from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.common.lexicon.commands import AUXILIARY_COMMANDS, STORE_FUNCTIONS, TRANSACTION_MARKERS
 from dscheck.common.lexicon.headers import ATTRIBUTE_WORDS, POSSIBLE_KEY_WORDS, SCOPE_WORDS, TRANSACTION_WORDS
 from dscheck.common.lexicon.words import normalise_name
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_fraction
-from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
 from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.cells import is_fraction
+from dscheck.histories.tables.fields import Field, check_rows, count_groups
+from dscheck.histories.tables.statuses import lookup_status
 from dscheck.histories.values import NIL, Values
 from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind

@@ -19,14 +19,14 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.lexicon.commands import CALL_EVENTS, RETURN_EVENTS, TRANSACTION_MARKERS, TRANSACTION_VERBS
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty, parse_status
-from dscheck.histories.formats.columns.fields import Field, combine, count_groups
 from dscheck.histories.formats.columns.functions import STEPS
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.status.meanings import Status, lookup_declared, lookup_status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column
+from dscheck.histories.tables.cells import is_empty, parse_status
+from dscheck.histories.tables.fields import Field, combine, count_groups
+from dscheck.histories.tables.statuses import Status, lookup_declared, lookup_status
 
 DERIVED_ID: Final = "of row "
 """The prefix of the id that is made up for a transaction whose rows have none."""

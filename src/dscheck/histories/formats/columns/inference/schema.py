@@ -26,9 +26,7 @@ from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.common.lexicon.commands import CALL_EVENTS
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import Field, check_rows, combine
 from dscheck.histories.formats.columns.inference import missed_roles
-from dscheck.histories.formats.columns.inference.questions import Questions
 from dscheck.histories.formats.columns.inference.row_kinds import (
     RowKind,
     choose_row_kind,
@@ -42,7 +40,6 @@ from dscheck.histories.formats.columns.inference.row_kinds import (
 from dscheck.histories.formats.columns.parsing.locales import Rewriter
 from dscheck.histories.formats.columns.parsing.times import Times
 from dscheck.histories.formats.columns.parsing.values import ID_ROLES, VALUE_ROLES, check_mixed_types
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.status.outcome_column import (
     mark_unstated,
     parse_statuses,
@@ -50,7 +47,10 @@ from dscheck.histories.formats.columns.status.outcome_column import (
 )
 from dscheck.histories.formats.columns.table import OPERATION_ROLES, Table
 from dscheck.histories.history import NEVER
+from dscheck.histories.questions import Questions
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.fields import Field, check_rows, combine
+from dscheck.histories.tables.statuses import Status
 from dscheck.histories.vocabulary import current_vocabulary
 
 _INTERVAL_ROLES: Final = ("invoked", "returned", "duration")

@@ -20,14 +20,14 @@ import numpy as np
 
 from dscheck.common.account import Guess, Omission
 from dscheck.common.lexicon.cells import PLACEHOLDERS, UNSET_CELLS
-from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.fields import Field, Rows, check_rows
 from dscheck.histories.formats.columns.key_value.names import REPLY_ROLES
 from dscheck.histories.formats.columns.key_value.translation import Details, Uncertainty
-from dscheck.histories.formats.columns.status.meanings import Status, lookup_declared, lookup_status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import OK, History
 from dscheck.histories.sources.column import MISSING, Column, Mask
+from dscheck.histories.tables.cells import is_empty
+from dscheck.histories.tables.fields import Field, Rows, check_rows
+from dscheck.histories.tables.statuses import Status, lookup_declared, lookup_status
 from dscheck.histories.values import NIL, Codes
 
 _DEFAULTS: Final = (UNSET_CELLS - {"-1"}) | {"", "[]"}

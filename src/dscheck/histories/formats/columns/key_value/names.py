@@ -25,11 +25,11 @@ from dscheck.common.lexicon.roles import (
     TTL_HEADER,
 )
 from dscheck.common.lexicon.words import normalise_name, split_name
-from dscheck.histories.formats.columns.fields import Field
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.formats.columns.functions import returns_value
-from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.fields import Field
 
 REPLY_ROLES: Final = {
     "version",

@@ -23,7 +23,6 @@ from dscheck.common.lexicon.headers import RANGE_WORDS
 from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError, advise_draft
-from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
 from dscheck.histories.formats.columns.key_value import (
@@ -37,17 +36,18 @@ from dscheck.histories.formats.columns.key_value import (
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.names import find_candidates, with_value_columns
 from dscheck.histories.formats.columns.key_value.translation import Details
-from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import read_event_rows
 from dscheck.histories.formats.columns.rows.operations import build_history, read_operation_rows
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.status.refusals import with_conditions
 from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.typed_cells import Cells, parse_cells
 from dscheck.histories.history import NEVER
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.fields import Field, combine
+from dscheck.histories.tables.statuses import Status
 from dscheck.specifications.meanings import fit_one_type
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 

@@ -33,10 +33,10 @@ from dscheck.histories.formats.columns.key_value.requests import (
     LEASE_FUNCTIONS,
     parse_flag,
 )
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, NEVER, OK
 from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.statuses import Status
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 _NEEDING_A_TARGET: Final = ("expire", "renew", "revoke")

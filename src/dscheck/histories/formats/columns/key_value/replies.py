@@ -16,8 +16,6 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.cells import parse_identifier, parse_value
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.requests import (
     encode_stored_values,
@@ -25,9 +23,11 @@ from dscheck.histories.formats.columns.key_value.requests import (
     parse_flag,
 )
 from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import parse_identifier, parse_value
+from dscheck.histories.tables.fields import Field
+from dscheck.histories.tables.statuses import Status
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 

@@ -24,10 +24,10 @@ from dscheck.common.lexicon.commands import DELETING_COMMANDS, EXPIRING_COMMANDS
 from dscheck.common.lexicon.times import TTL_UNITS
 from dscheck.common.lexicon.words import normalise_cell, normalise_name, split_name
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_identifier
-from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
+from dscheck.histories.tables.cells import UNITS, is_empty, parse_identifier
+from dscheck.histories.tables.fields import Field, combine
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 

@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.requests import parse_tag
 from dscheck.histories.formats.columns.key_value.translation import UNSET
 from dscheck.histories.formats.columns.key_value.versions import READS, note_compression_suffixes
 from dscheck.histories.remedies import ColumnRemedy
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import NIL
 
 

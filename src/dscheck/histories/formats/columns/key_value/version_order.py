@@ -16,7 +16,6 @@ import numpy as np
 
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.version_patterns import (
     get_values,
@@ -27,6 +26,7 @@ from dscheck.histories.formats.columns.key_value.version_patterns import (
 from dscheck.histories.history import History
 from dscheck.histories.remedies import ColumnRemedy
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import COMPOUND, Codes
 
 

@@ -21,7 +21,6 @@ from dscheck.common.lexicon.words import normalise_name
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.requests import parse_count, parse_tag
 from dscheck.histories.formats.columns.key_value.version_order import doubt_order
@@ -34,6 +33,7 @@ from dscheck.histories.formats.columns.key_value.version_patterns import (
     mark_writes,
 )
 from dscheck.histories.remedies import ColumnRemedy
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import COMPOUND, NIL, Codes
 
 READS: Final = ("get", "head", "watch")

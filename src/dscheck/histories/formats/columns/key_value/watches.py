@@ -16,12 +16,12 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.common.lexicon.commands import WATCH_EVENTS
 from dscheck.common.lexicon.words import normalise_cell
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.replies import encode_flags, get_replies
 from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
 from dscheck.histories.history import OK
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import NIL, Codes
 
 

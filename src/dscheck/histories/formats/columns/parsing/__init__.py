@@ -5,7 +5,6 @@
     times         infers the units, and parses the times
     intervals     gives each row its start and end
     values        encodes the values, keys and ids
-    typed_cells   `Cells`: an array for each column role
 
 Parsed times are in nanoseconds, with NEVER for an empty cell. The *resolution* of a column of times is the
 value of its last digit.

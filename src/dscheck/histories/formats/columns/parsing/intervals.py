@@ -24,10 +24,10 @@ import numpy as np
 
 from dscheck.common.formatting import format_duration
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import UNITS
-from dscheck.histories.formats.columns.fields import Field, Rows
 from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES, Times, Units, parse_times
 from dscheck.histories.history import NEVER
+from dscheck.histories.tables.cells import UNITS
+from dscheck.histories.tables.fields import Field, Rows
 
 _START_AND_END: Final = ("invoked", "returned")
 _SECOND_FRACTIONS: Final = (10**9, 10**8, 10**7)

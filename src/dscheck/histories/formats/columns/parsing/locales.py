@@ -20,12 +20,12 @@ from typing import Any, Final
 
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.parsing.dates import DateError, rewrite_dates, rewrite_durations
 from dscheck.histories.formats.columns.parsing.times import ROUNDED, ROUNDED_FIX, TIME_ROLES
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.sources.column import MISSING
+from dscheck.histories.tables.cells import is_empty
+from dscheck.histories.tables.fields import Field
 
 _ISO: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9:.,]+(Z|[+-][0-9:]+)?")
 _NUMBER: Final = {

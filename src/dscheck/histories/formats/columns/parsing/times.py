@@ -24,7 +24,9 @@ import numpy.typing as npt
 
 from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import (
+from dscheck.histories.history import NEVER
+from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.cells import (
     UNITS,
     count_decimals,
     count_integer_digits,
@@ -33,9 +35,7 @@ from dscheck.histories.formats.columns.cells import (
     is_rounded,
     parse_time,
 )
-from dscheck.histories.formats.columns.fields import Field, check_rows
-from dscheck.histories.history import NEVER
-from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.fields import Field, check_rows
 
 Times = npt.NDArray[np.int64]
 

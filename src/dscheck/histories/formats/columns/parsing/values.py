@@ -32,11 +32,11 @@ from dscheck.common.lexicon.cells import (
 )
 from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import detect_booleans, parse_identifier, parse_value
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.history import Alternative, History
 from dscheck.histories.sources.column import MISSING
+from dscheck.histories.tables.cells import detect_booleans, parse_identifier, parse_value
+from dscheck.histories.tables.fields import Field
 from dscheck.histories.values import Codes, Values
 
 VALUE_ROLES: Final = ("argument", "result", "value")

@@ -19,13 +19,13 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.histories.building import positions
+from dscheck.histories.column_roles import parse_mapping
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import format_cell
-from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import INFO, NEVER, History
 from dscheck.histories.sources.rows import Rows, load_text_table
 from dscheck.histories.sources.wrapped import unwrap_rows
+from dscheck.histories.tables.cells import format_cell
 
 NAME: Final = "csv"
 SUMMARY: Final = "CSV or TSV: one operation, event or micro-operation per row; map columns with --columns"

@@ -32,7 +32,7 @@ from dscheck.common.lexicon.go_structs import (
 )
 from dscheck.common.lexicon.roles import STORE_ROLE_BY_HEADER, STORE_ROLES
 from dscheck.common.lexicon.words import normalise_cell, normalise_name
-from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.sources.column import MISSING, Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary, has_own_functions
 from dscheck.specifications.functions import ArgumentKind, Effect, Function

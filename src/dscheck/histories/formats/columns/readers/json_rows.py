@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from dscheck._engine import TableSplitter
-from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.column_roles import parse_mapping
 from dscheck.histories.formats.columns.readers.porcupine import translate_porcupine
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import History

@@ -28,11 +28,11 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.common.lexicon.go_structs import UNKNOWN_FLAGS
 from dscheck.common.lexicon.words import normalise_name
-from dscheck.histories.formats.columns.nested import flatten_columns
 from dscheck.histories.formats.columns.readers.go_fields import SharedFields
 from dscheck.histories.formats.detection import PORCUPINE_EVENT, PORCUPINE_OPERATION
 from dscheck.histories.history import Alternative
 from dscheck.histories.sources.column import MISSING, Column, Mask
+from dscheck.histories.sources.nested import flatten_columns
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.vocabulary import current_vocabulary
 

@@ -26,8 +26,8 @@ from typing import Any, Final
 from dscheck.common.account import Omission
 from dscheck.common.formatting import plural
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.column_roles import assign_roles, parse_mapping
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.mapping import assign_roles, parse_mapping
 from dscheck.histories.formats.columns.reading import read_table
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.detection import CONSOLE_SPAN_FIELDS

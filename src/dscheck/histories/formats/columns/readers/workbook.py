@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from dscheck.histories.formats.columns.mapping import parse_mapping
+from dscheck.histories.column_roles import parse_mapping
 from dscheck.histories.formats.columns.reading import read_rows
 from dscheck.histories.history import History
 from dscheck.histories.sources.rows import Rows

@@ -20,16 +20,16 @@ import numpy as np
 
 from dscheck.common.lexicon.outcomes import is_acknowledgement
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import Rows, check_rows, combine
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.formats.columns.inference.schema import Schema
-from dscheck.histories.formats.columns.parsing.typed_cells import Cells
 from dscheck.histories.formats.columns.parsing.values import NULL_SPELLINGS
 from dscheck.histories.formats.columns.rows.operations import Operations, resolve_calls
 from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.typed_cells import Cells
 from dscheck.histories.history import NEVER, OK
 from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.fields import Rows, check_rows, combine
 from dscheck.histories.values import NIL
 
 OVERLAP_FIX: Final = "if its calls may overlap, name the column of their ids: {columns=call=...}"

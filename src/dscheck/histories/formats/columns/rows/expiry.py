@@ -27,12 +27,12 @@ from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import with_unknown_outcomes
-from dscheck.histories.formats.columns.cells import UNITS, is_error, parse_time
-from dscheck.histories.formats.columns.fields import Rows, group_rows
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import FAIL, NEVER, OK, READ, History
 from dscheck.histories.remedies import ColumnRemedy
+from dscheck.histories.tables.cells import UNITS, is_error, parse_time
+from dscheck.histories.tables.fields import Rows, group_rows
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import meanings

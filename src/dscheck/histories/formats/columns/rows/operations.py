@@ -20,18 +20,18 @@ import numpy.typing as npt
 
 from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import Rows, check_rows, count_groups, group_rows, zip_columns
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.times import Times
-from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
 from dscheck.histories.formats.columns.rows.repeated_steps import check_repeated_steps
 from dscheck.histories.formats.columns.status.resolution import Case, OutcomeResolver, Reading
+from dscheck.histories.formats.columns.typed_cells import Cells, Step
 from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
 from dscheck.histories.retries import group_attempts
 from dscheck.histories.simultaneous_calls import sort_calls
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.fields import Rows, check_rows, count_groups, group_rows, zip_columns
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import ArgumentKind
 

@@ -6,7 +6,7 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.histories.building import Micro, find_changed_step
-from dscheck.histories.formats.columns.parsing.typed_cells import list_steps
+from dscheck.histories.formats.columns.typed_cells import list_steps
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, Codes
 

@@ -22,18 +22,18 @@ import numpy as np
 
 from dscheck.common.lexicon.commands import TRANSACTION_MARKERS
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import check_rows, combine, group_rows, zip_columns
 from dscheck.histories.formats.columns.functions import STEPS, parse_micro_kind
 from dscheck.histories.formats.columns.inference.row_kinds import DERIVED_ID
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.times import Times
-from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
 from dscheck.histories.formats.columns.rows.operations import Operations, Resolved
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.status.resolution import Case, Evidence, OutcomeResolver, RowOutcome
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.formats.columns.typed_cells import Cells, Step
 from dscheck.histories.history import FAIL, INFO, MICRO_KINDS, NEVER, OK, READ, SCAN
 from dscheck.histories.sources.column import Codes, Column, Mask
+from dscheck.histories.tables.fields import check_rows, combine, group_rows, zip_columns
+from dscheck.histories.tables.statuses import Status
 from dscheck.histories.values import NIL
 from dscheck.specifications.meanings import declared_functions
 

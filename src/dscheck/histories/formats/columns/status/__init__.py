@@ -1,6 +1,5 @@
 """Turn the status cells of a table into the outcomes of operations: ok, fail or info (indeterminate).
 
-    meanings            classifies one cell as a `Status`: 404, for example, is NOT_FOUND
     notations           decides whether a column has codes, flags or words
     outcome_column      finds the column of outcomes, and gives each row a status
     possible_statuses   finds unused columns that may be the outcome

@@ -7,9 +7,9 @@ from typing import Final
 
 from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.remedies import StatusRemedy
+from dscheck.histories.tables.cells import is_error
 
 _CONDITIONS: Final = {
     "ok": "the call took effect",

@@ -24,17 +24,7 @@ from dscheck.common.lexicon.outcomes import (
     TIMEOUT_WORDS,
 )
 from dscheck.common.lexicon.words import normalise_cell
-from dscheck.histories.formats.columns.cells import is_error
-from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.functions import returns_value
-from dscheck.histories.formats.columns.status.meanings import (
-    Status,
-    are_codes,
-    classify_code,
-    is_code_header,
-    is_timeout_error,
-    is_unknown_error,
-)
 from dscheck.histories.formats.columns.status.notations import has_outcome_header, is_measure
 from dscheck.histories.formats.columns.status.outcome_column import find_declared
 from dscheck.histories.formats.columns.status.possible_statuses import find_possible_statuses
@@ -43,6 +33,16 @@ from dscheck.histories.formats.columns.status.resolution import Evidence
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import is_error
+from dscheck.histories.tables.fields import Field, combine
+from dscheck.histories.tables.statuses import (
+    Status,
+    are_codes,
+    classify_code,
+    is_code_header,
+    is_timeout_error,
+    is_unknown_error,
+)
 from dscheck.specifications.functions import ResultKind
 
 _MESSAGES: Final = MESSAGE_WORDS | {"errmsg", "reason", "cause"}

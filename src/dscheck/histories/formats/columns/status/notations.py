@@ -31,19 +31,19 @@ from dscheck.common.lexicon.outcomes import (
     ZERO_CODES,
 )
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import parse_error, parse_status
-from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import returns_value
-from dscheck.histories.formats.columns.status.meanings import (
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.not_found import is_not_found_error
+from dscheck.histories.sources.column import Mask
+from dscheck.histories.tables.cells import parse_error, parse_status
+from dscheck.histories.tables.fields import Field
+from dscheck.histories.tables.statuses import (
     Status,
     are_codes,
     classify_code,
     is_code_header,
     lookup_status,
 )
-from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.not_found import is_not_found_error
-from dscheck.histories.sources.column import Mask
 
 SQLSTATE_OK: Final = "00000"
 HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}

@@ -23,17 +23,8 @@ from dscheck.common.lexicon.outcomes import (
     SUCCESS_WORDS,
     WEAK_OUTCOME_WORDS,
 )
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import parse_error
-from dscheck.histories.formats.columns.fields import Field, combine
-from dscheck.histories.formats.columns.inference.questions import OpenQuestions
-from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.status.meanings import (
-    Status,
-    is_code_header,
-    lookup_declared,
-    lookup_status,
-)
 from dscheck.histories.formats.columns.status.notations import (
     SQLSTATE_OK,
     has_codes,
@@ -42,7 +33,16 @@ from dscheck.histories.formats.columns.status.notations import (
     mark_successful_reads,
 )
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.questions import OpenQuestions
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import parse_error
+from dscheck.histories.tables.fields import Field, combine
+from dscheck.histories.tables.statuses import (
+    Status,
+    is_code_header,
+    lookup_declared,
+    lookup_status,
+)
 from dscheck.histories.vocabulary import current_vocabulary
 
 UNLISTED_STATUS: Final = " (not in OUTCOMES)"

@@ -26,16 +26,6 @@ from dscheck.common.lexicon.outcomes import (
     SUCCESS_WORDS,
 )
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import parse_error
-from dscheck.histories.formats.columns.fields import Field, combine
-from dscheck.histories.formats.columns.status.meanings import (
-    Status,
-    classify_code,
-    find_error_texts,
-    find_errors_among_results,
-    is_code_header,
-    lookup_status,
-)
 from dscheck.histories.formats.columns.status.notations import (
     HTTP_CODES,
     collect_success_words,
@@ -47,6 +37,16 @@ from dscheck.histories.formats.columns.status.notations import (
 from dscheck.histories.formats.columns.status.resolution import PossibleStatus
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column
+from dscheck.histories.tables.cells import parse_error
+from dscheck.histories.tables.fields import Field, combine
+from dscheck.histories.tables.statuses import (
+    Status,
+    classify_code,
+    find_error_texts,
+    find_errors_among_results,
+    is_code_header,
+    lookup_status,
+)
 
 
 def find_possible_statuses(table: Table, statuses: Column, unused: Sequence[Field]) -> Column:

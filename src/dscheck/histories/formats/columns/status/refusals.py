@@ -23,18 +23,18 @@ import numpy as np
 from dscheck.common.account import Guess
 from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL, TURNED_AWAY_TEXT
 from dscheck.common.lexicon.outcomes import TURNED_AWAY_STATUSES
-from dscheck.histories.formats.columns.cells import is_error
-from dscheck.histories.formats.columns.fields import Field, combine
-from dscheck.histories.formats.columns.status.meanings import (
+from dscheck.histories.formats.columns.status.resolution import Evidence
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import is_error
+from dscheck.histories.tables.fields import Field, combine
+from dscheck.histories.tables.statuses import (
     Status,
     classify_error,
     is_unknown_error,
     lookup_declared,
     lookup_status,
 )
-from dscheck.histories.formats.columns.status.resolution import Evidence
-from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.sources.column import Column, Mask
 
 _VARIABLE_PART: Final = re.compile(r"""(?:\W*(?:"[^"]*"|'[^']*'|[\w.-]*\d[\w.-]*|[,=*'"]))+\W*""")
 """Matches what varies between messages of one kind: quoted texts, and words with digits."""

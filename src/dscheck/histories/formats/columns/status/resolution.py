@@ -21,9 +21,9 @@ from typing import Final, NamedTuple
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.remedies import ColumnRemedy, StatusRemedy
+from dscheck.histories.tables.statuses import Status
 from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 

@@ -6,7 +6,7 @@
 ...         raise HistoryError(f"{header} has no unit")
 >>> questions.raise_any()
 Traceback (most recent call last):
-dscheck.histories.formats.columns.inference.questions.OpenQuestions: 2 open questions:
+dscheck.histories.questions.OpenQuestions: 2 open questions:
   - start has no unit
   - took has no unit
 """

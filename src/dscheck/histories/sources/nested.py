@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final
 
-from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
+from dscheck.histories.column_roles import ROLES, assign_roles
 from dscheck.histories.sources.column import MISSING, Column, EncodedCells
 
 _VALUE_HEADERS: Final = {*ROLES["key"], *ROLES["value"]}

@@ -32,9 +32,9 @@ from dscheck.common.lexicon.cells import (
 )
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.status.meanings import Status, classify_error, lookup_status
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.sources.json_objects import DECODER
+from dscheck.histories.tables.statuses import Status, classify_error, lookup_status
 
 _EMPTY: Final = {*NULLS, *AMBIGUOUS_NULLS}
 """The spellings of null in a column such as a time, which cannot hold arbitrary strings.

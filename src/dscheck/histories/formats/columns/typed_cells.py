@@ -20,17 +20,17 @@ import numpy.typing as npt
 
 from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.histories.building import Micro
-from dscheck.histories.formats.columns.cells import parse_value
+from dscheck.histories.column_roles import assign_roles
 from dscheck.histories.formats.columns.functions import Functions, parse_micro_kind
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
-from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.parsing.times import Times, parse_stamps
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
-from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import parse_value
+from dscheck.histories.tables.statuses import Status
 from dscheck.histories.values import NIL, Codes, Values
 
 Step = tuple[int, int, int]

@@ -21,7 +21,7 @@ from typing import Final
 from dscheck.common.lexicon.roles import ROLE_HEADERS, STORE_ROLES
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError, WrongOption
-from dscheck.histories.formats.columns.inference.questions import OpenQuestions
+from dscheck.histories.questions import OpenQuestions
 
 ROLES: Final[dict[str, tuple[str, ...]]] = {
     **ROLE_HEADERS,

@@ -25,8 +25,8 @@ import numpy.typing as npt
 from dscheck.common.errors import DscheckError
 from dscheck.common.lexicon.words import normalise_cell, split_name
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.tables.cells import is_empty
 
 Rows = npt.NDArray[np.intp]
 

@@ -22,7 +22,7 @@ from dscheck.histories.normalize.compression import (
     decompress,
     detect_compression,
 )
-from dscheck.histories.sources.size_limits import SizeLimits, SizeMeter, current_limits
+from dscheck.histories.normalize.size_limits import SizeLimits, SizeMeter, current_limits
 
 CHUNK_BYTES: Final = 1 << 18
 """Small enough for a chunk to stay in the CPU cache until it is parsed."""

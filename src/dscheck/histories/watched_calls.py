@@ -21,8 +21,8 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.histories.encoding import from_json, to_json
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
 
