@@ -35,7 +35,7 @@ _COMMANDS = [
         for format in formats
     ),
     "explore two_phase_commit --mutant CommitsOnMajority --json result-catalogue.json",
-    "explore peterson --mutant NeverRelieved --json result-deadlock.json",
+    "explore peterson --mutant IgnoresVictim --json result-deadlock.json",
     "explore ./lamp.py:Overheats --json result-own.json",
     "explore ./lamp.py:Raises --json result-exception.json",
     "explore ./lamp.py:Flickers --json result-lasso.json",

@@ -7,7 +7,11 @@ from typing import override
 
 import pytest
 
-from dscheck import Model, Node, Verdict, action, always, explore, follow, prove, require, var
+from dscheck import Model, Node, Verdict, action, always, explore, follow, models, prove, require, var
+from dscheck.checker.catalogue import model_class, text_of
+from dscheck.checker.notation.lost_marks import find_renamed_methods
+from dscheck.checker.search.lint.methods import list_methods
+from dscheck.checker.search.lint.unused import check_unused_methods
 from dscheck.models.consensus.raft import Raft
 from dscheck.models.messaging.webhook_delivery import Service, Version, WebhookDelivery
 from support.doubts import list_doubts, name_doubts
@@ -225,3 +229,14 @@ def test_a_former_name_is_free_for_a_variable():
         tell: int = var(0)
 
     assert explore(Counts).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=10)
+@pytest.mark.parametrize("name", models.names())
+def test_no_method_of_the_catalogue_would_be_doubted_in_a_users_copy(name, tmp_path):
+    (tmp_path / f"{name}.py").write_text(text_of(name), "utf-8")
+    copied = model_class(str(tmp_path / f"{name}.py"))
+    for cls in (copied, *copied.mutants):
+        model = cls(**(cls.caught.params if cls.caught else {}))
+        assert [*check_unused_methods(list_methods(model)), *find_renamed_methods(model)] == []
