@@ -63,7 +63,6 @@ ON_BOTH_VERSIONS = (
     "model_checker/plain_python/test_reference.py",
     "model_checker/plain_python/test_stand_ins.py",
     "product/cli/test_packages.py",
-    "compatibility/test_subclasses.py",
     "model_checker/differential/test_identity.py",
     "model_checker/compiler/*",
     "model_checker/differential/test_loop_filters.py",

@@ -66,10 +66,6 @@ def capture_local_names(cls: type) -> None:
     setattr(cls, _NAMES, names)
 
 
-def copy_local_names(original: type, copy: type) -> None:
-    setattr(copy, _NAMES, vars(original).get(_NAMES, {}))
-
-
 def resolve(annotation: Any, owner: type, context: str, model: type, method: object = None) -> Any:
     """Evaluate an annotation from the body of the class `owner`. `context` names its place in errors.
 
