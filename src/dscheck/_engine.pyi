@@ -1737,7 +1737,7 @@ class Supervisor:
 
     def __new__(cls, folders: Sequence[str], is_isolated: bool) -> Supervisor: ...
     def start(
-        self, command: Sequence[bytes], environment: Sequence[bytes], seed: int, rules: dict[str, bool]
+        self, command: Sequence[bytes], environment: Sequence[bytes], seed: int, loses_appended_data: bool
     ) -> tuple[str, int] | None:
         """If the program's addresses are random, return the call that failed to fix them, and its errno."""
     def add_program(self, command: Sequence[bytes], environment: Sequence[bytes]) -> None:

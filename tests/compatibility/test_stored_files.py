@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 
 from compatibility.stored_files import answer
+from dscheck.simulation.search import replay
+from dscheck.simulation.search.replay import replay_folder
 from support.command import dscheck
 
 RELEASES = Path(__file__).with_name("releases")
@@ -36,6 +38,25 @@ def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     if name.endswith("/sweep"):  # another version reuses no result, but must come to the same verdicts
         expected = [[verdict, False] for verdict, _ in expected]
     assert answer(RELEASES / name, audits=audits) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
+@pytest.mark.usefixtures("needs_supervisor")
+@pytest.mark.parametrize("name", [name for name in ANSWERS if Path(name).name.startswith("simulated")])
+def test_a_stored_plan_shows_its_failure(name, monkeypatch):
+    results = []
+
+    def replay_and_keep(*arguments, **options):
+        results.append(replay_folder(*arguments, **options))
+        return results[-1]
+
+    monkeypatch.setattr(replay, "replay_folder", replay_and_keep)
+    assert answer(RELEASES / name)["exit_code"] == 1
+    saved = set(json.loads((RELEASES / name / "plan.json").read_bytes())["anomalies"])
+    if saved == {"broken line"}:  # release 0.3.0 had no other name for a wrong echo
+        saved = {"wrong result"}
+    assert saved & results[0]._example.check.signature
 
 
 @pytest.mark.slow

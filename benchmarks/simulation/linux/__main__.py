@@ -12,14 +12,12 @@ import re
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from benchmarks.simulation.linux.machines import run_on_linux, run_supervised
 from benchmarks.simulation.linux.reasons import find_reason
 from benchmarks.simulation.linux.suites import SUITES, Suite, find_suite
-from dscheck.harness.revisions import REVISION
 from dscheck.simulation.machines.program import Program
 
 _EVENT: Final = re.compile(r"^(?:=== (RUN|CONT)|--- (PASS|FAIL|SKIP):) +([\w.]+)(?: \(.*)?$", re.MULTILINE)
@@ -68,7 +66,7 @@ def compare(options: argparse.Namespace, folder: Path) -> bool:
     for name in options.suites:
         suite = find_suite(name, folder)
         tests = list_passing(name, suite, folder, options.tests)
-        outcomes = run_tests(suite, tests, partial(run_supervised, revision=options.revision))
+        outcomes = run_tests(suite, tests, run_supervised)
         others = {test: outcome for test, outcome in outcomes.items() if outcome.status != "PASS"}
         print(f"{name}: {len(tests) - len(others)} of {len(tests)}", flush=True)
         for test, outcome in others.items():
@@ -87,7 +85,6 @@ def main() -> None:
     parser.add_argument("suites", nargs="*", default=SUITES, help="such as test_os or go/net")
     parser.add_argument("--tests", default="", metavar="REGEX", help="run only the tests that match")
     parser.add_argument("--cache", type=Path, metavar="FOLDER", help="keep the outcomes on Linux here")
-    parser.add_argument("--revision", type=int, default=REVISION, help="of the rules; 3 is release 0.4.0")
     parser.add_argument("--verbose", action="store_true", help="print the output of the tests that differ")
     parser.add_argument("--confined", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -13,7 +13,6 @@ from typing import Final
 
 from dscheck import _engine
 from dscheck.harness.plan import SECOND
-from dscheck.harness.revisions import REVISION, find_rules
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine
@@ -41,11 +40,10 @@ def run_on_linux(program: Program) -> str:
     return output.decode(errors="replace")
 
 
-def run_supervised(program: Program, revision: int = REVISION, caveats: Caveats | None = None) -> str:
-    """`revision` chooses the rules of an earlier release. The machine's caveats are added to `caveats`."""
+def run_supervised(program: Program, caveats: Caveats | None = None) -> str:
+    """The machine's caveats are added to `caveats`."""
     with closing(ServerHost()) as host:
         machine = host.create_machine_for(program, ServerMachine)
-        machine.rules = find_rules(revision)
         machine.join_network(bytes([127, 77, 0, 1]))
         machine.add_program(program, None)
         machine.start(0)

@@ -13,9 +13,7 @@ use std::os::fd::{FromRawFd, RawFd};
 use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
-use dscheck_supervisor::{
-    self as supervisor, FailedCall, Overlay, Rules, Stall, StallPoint, Unsynced, isolation,
-};
+use dscheck_supervisor::{self as supervisor, FailedCall, Overlay, Stall, StallPoint, Unsynced, isolation};
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList};
 
@@ -32,7 +30,8 @@ impl Supervisor {
     }
 
     /// Starts a program, and stops it before its first instruction. The seed decides its random bytes and the
-    /// order of its threads. `rules` has the fields of `Rules` in harness/revisions.py.
+    /// order of its threads. `loses_appended_data` says whether a power loss may keep the length of an append
+    /// without its data.
     ///
     /// If its addresses are random, returns the call that failed to fix them, and the `errno`.
     fn start(
@@ -40,24 +39,10 @@ impl Supervisor {
         command: Vec<Vec<u8>>,
         environment: Vec<Vec<u8>>,
         seed: u64,
-        rules: &Bound<'_, PyDict>,
+        loses_appended_data: bool,
     ) -> PyResult<Option<(&'static str, i32)>> {
-        let read = |name: &str| rules.as_any().get_item(name)?.extract::<bool>();
-        let rules = Rules {
-            journals_names: read("journals_names")?,
-            has_linux_calls: read("has_linux_calls")?,
-            saves_stops: read("saves_stops")?,
-            has_tcp_states: read("has_tcp_states")?,
-            syncs_ranges: read("syncs_ranges")?,
-            reports_syncs: read("reports_syncs")?,
-            reports_file_changes: read("reports_file_changes")?,
-            loses_appended_data: read("loses_appended_data")?,
-            limits_syncs: read("limits_syncs")?,
-            fixes_imports: read("fixes_imports")?,
-            hides_host: read("hides_host")?,
-            fixes_host_files: read("fixes_host_files")?,
-        };
-        self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules).map_err(to_error)?;
+        let (command, environment) = (to_c_strings(command)?, to_c_strings(environment)?);
+        self.0.start(&command, &environment, seed, loses_appended_data).map_err(to_error)?;
         Ok(self.0.layout_failure.map(|failure| (failure.call, failure.errno)))
     }
 

@@ -28,7 +28,6 @@ use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
 use dscheck_util::random::Random;
 
-use super::Rules;
 use super::os::{check, create_memory_file, own};
 use super::tracee::Tracee;
 
@@ -231,14 +230,14 @@ impl Clock {
 
 /// Redirects the vDSO, at the address `vdso`, of a program that has mapped the shared pages. Returns whether
 /// that succeeded.
-pub fn patch_vdso(thread: Tracee, vdso: u64, rules: Rules) -> bool {
+pub fn patch_vdso(thread: Tracee, vdso: u64, saves_stops: bool) -> bool {
     // movabs rax, ADDRESS; jmp rax
     let jump = |offset: u64| {
         [&[0x48, 0xb8], &(SHARED_ADDRESS + PAGE_SIZE + offset).to_le_bytes()[..], &[0xff, 0xe0]].concat()
     };
     // mov eax, NUMBER; syscall; ret
     let call = |number: i64| [&[0xb8], &(number as u32).to_le_bytes()[..], &[0x0f, 0x05, 0xc3]].concat();
-    let read_clock = |offset, number| if rules.saves_stops { jump(offset) } else { call(number) };
+    let read_clock = |offset, number| if saves_stops { jump(offset) } else { call(number) };
     // mov rax, -ENOSYS; ret
     let refuse = [&[0x48, 0xc7, 0xc0], &(-libc::ENOSYS).to_le_bytes()[..], &[0xc3]].concat();
     let patch = |name, code: &[u8]| find_in_vdso(name).map(|offset| thread.patch_code(vdso + offset, code));

@@ -13,7 +13,6 @@
 use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 use syscalls::Sysno::{self, *};
 
-use super::Rules;
 use super::duplicates::KEPT_DESCRIPTORS;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
@@ -26,12 +25,11 @@ const DETERMINISTIC: &[Sysno] = &[
     pkey_alloc, pkey_free, pkey_mprotect, get_mempolicy, mbind,
     // files and descriptors
     close, close_range, dup, dup2, dup3, pipe, pipe2, eventfd, eventfd2, epoll_create, epoll_create1,
-    epoll_ctl, lseek, pread64, preadv, readahead, fadvise64, stat, fstat, lstat, newfstatat, statx, statfs,
-    fstatfs, access, faccessat, faccessat2, readlink, readlinkat, getdents, getdents64, getcwd, chdir,
-    fchdir, chmod, fchmod, fchmodat, chown, fchown, fchownat, umask, getxattr, lgetxattr,
-    fgetxattr, listxattr, llistxattr, flistxattr,
+    epoll_ctl, lseek, pread64, preadv, readahead, fadvise64, access, faccessat, faccessat2, readlink,
+    readlinkat, getdents, getcwd, chdir, fchdir, umask, getxattr, lgetxattr, fgetxattr, listxattr,
+    llistxattr, flistxattr,
     // sockets
-    socketpair, listen, shutdown,
+    socketpair,
     // processes; ptrace reports those that create or end one
     clone, clone3, fork, vfork, execve, execveat, exit_group, arch_prctl, prctl, set_tid_address,
     set_robust_list, getpid, gettid, getppid, getpgid, getpgrp, setpgid, getsid, setsid, getuid, geteuid,
@@ -43,13 +41,7 @@ const DETERMINISTIC: &[Sysno] = &[
 ];
 
 /// These are deterministic too, but a simulated network has to translate them.
-const SOCKET_QUERIES: &[Sysno] = &[getsockname, getpeername, getsockopt, setsockopt];
-
-/// These show or change the times of files and other state of the host, so they stop under `hides_host`.
-#[rustfmt::skip]
-const STATUS_CALLS: &[Sysno] = &[
-    stat, fstat, lstat, newfstatat, statx, statfs, fstatfs, chmod, fchmod, fchmodat, chown, fchown, fchownat,
-];
+const SOCKET_CALLS: &[Sysno] = &[listen, shutdown, getsockname, getpeername, getsockopt, setsockopt];
 
 /// These could reveal the links of a project folder, so they stop on a machine that has one.
 const PROJECT_CALLS: &[Sysno] = &[chdir, readlink, readlinkat];
@@ -97,14 +89,9 @@ pub fn encode_trap(call: Sysno) -> [i64; 4] {
 }
 
 /// `trapped` are further calls that must stop.
-pub fn build(has_network: bool, has_project: bool, trapped: &[Sysno], rules: Rules) -> Vec<sock_filter> {
-    let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
-    if has_network && rules.has_linux_calls {
-        allowed.retain(|call| ![listen, shutdown].contains(call));
-    }
-    allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
-    allowed.retain(|call| !(rules.saves_stops && CLOSING_CALLS.contains(call)));
-    allowed.retain(|&call| !(rules.fixes_imports && call == getdents64));
+pub fn build(has_network: bool, has_project: bool, trapped: &[Sysno], saves_stops: bool) -> Vec<sock_filter> {
+    let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_CALLS }].concat();
+    allowed.retain(|call| !(saves_stops && CLOSING_CALLS.contains(call)));
     allowed.retain(|&call| !(has_project && PROJECT_CALLS.contains(&call)));
     allowed.retain(|call| !trapped.contains(call));
     let mut program = vec![
@@ -113,36 +100,29 @@ pub fn build(has_network: bool, has_project: bool, trapped: &[Sysno], rules: Rul
         statement(BPF_RET, libc::SECCOMP_RET_KILL_PROCESS),
         load(std::mem::offset_of!(libc::seccomp_data, nr)),
     ];
-    if rules.hides_host {
-        // Code from a file may contain `rdrand`. Each jump leads to the last instruction of this block.
-        let test_bit = |bit: i32, jt: u8, jf: u8| sock_filter {
-            jt,
-            jf,
-            ..statement(BPF_JMP | libc::BPF_JSET, bit as u32)
-        };
-        program.extend([
-            sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) },
-            argument(2),
-            test_bit(libc::PROT_EXEC, 0, 3),
-            argument(3),
-            test_bit(libc::MAP_ANONYMOUS, 1, 0),
-            statement(BPF_RET, libc::SECCOMP_RET_TRACE),
-            load(std::mem::offset_of!(libc::seccomp_data, nr)),
-        ]);
-    }
-    if rules.journals_names {
-        // A write to a shared mapping changes the file without a system call, so the simulated disk must know
-        // which files are mapped in that way. They have MAP_SHARED set, and MAP_ANONYMOUS clear.
-        program.extend([
-            sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) }, // any other call skips this block
-            argument(3),                                                 // the flags
-            statement(BPF_ALU | BPF_AND, (libc::MAP_SHARED | libc::MAP_ANONYMOUS) as u32),
-            skip_if_equal(libc::MAP_SHARED as u32, 1),
-            statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
-            statement(BPF_RET, libc::SECCOMP_RET_TRACE),
-        ]);
-    }
-    if rules.saves_stops {
+    // Code from a file may contain `rdrand`. Each jump leads to the last instruction of this block.
+    let test_bit =
+        |bit: i32, jt: u8, jf: u8| sock_filter { jt, jf, ..statement(BPF_JMP | libc::BPF_JSET, bit as u32) };
+    program.extend([
+        sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) },
+        argument(2),
+        test_bit(libc::PROT_EXEC, 0, 3),
+        argument(3),
+        test_bit(libc::MAP_ANONYMOUS, 1, 0),
+        statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+        load(std::mem::offset_of!(libc::seccomp_data, nr)),
+    ]);
+    // A write to a shared mapping changes the file without a system call, so the simulated disk must know
+    // which files are mapped in that way. They have MAP_SHARED set, and MAP_ANONYMOUS clear.
+    program.extend([
+        sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) }, // any other call skips this block
+        argument(3),                                                 // the flags
+        statement(BPF_ALU | BPF_AND, (libc::MAP_SHARED | libc::MAP_ANONYMOUS) as u32),
+        skip_if_equal(libc::MAP_SHARED as u32, 1),
+        statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
+        statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+    ]);
+    if saves_stops {
         program.extend([
             sock_filter { jf: 4, ..skip_if_equal(close.id() as u32, 0) },
             argument(0),
@@ -151,7 +131,7 @@ pub fn build(has_network: bool, has_project: bool, trapped: &[Sysno], rules: Rul
             statement(BPF_RET, libc::SECCOMP_RET_ALLOW),
         ]);
     }
-    for &(call, index, values) in if rules.saves_stops { HARMLESS_USES } else { &[] } {
+    for &(call, index, values) in if saves_stops { HARMLESS_USES } else { &[] } {
         program.push(sock_filter { jf: values.len() as u8 + 3, ..skip_if_equal(call.id() as u32, 0) });
         program.push(argument(index));
         for (position, &value) in values.iter().enumerate() {

@@ -82,7 +82,7 @@ impl Supervisor {
             self.network.is_some(),
             self.project_folder.is_some(),
             &self.list_crash_test_traps(),
-            self.rules,
+            self.saves_stops(),
         );
         let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
         let [start_pipe, ..] = self.streams.program_ends();
@@ -135,20 +135,16 @@ impl Supervisor {
         }
         // Being its tracer is not enough for this, if the program has another user.
         thread.read_exactly(thread.registers().rsp, 1)?;
-        if self.rules.hides_host {
-            rdrand::patch_new_image(thread);
-        }
-        if self.rules.fixes_host_files {
-            self.note_executables(thread);
-        }
+        rdrand::patch_new_image(thread);
+        self.note_executables(thread);
         let mut entry = find_auxiliary_vector(thread).ok_or(io::Error::other("its memory cannot be read"))?;
         while let Some([key, value]) = thread.read_words(entry) {
             match key as u64 {
                 libc::AT_NULL => break,
                 libc::AT_RANDOM => _ = self.write_entropy(thread, value as u64, 16),
                 libc::AT_SYSINFO_EHDR => {
-                    let is_patched =
-                        self.map_clock(thread)? && clock::patch_vdso(thread, value as u64, self.rules);
+                    let is_patched = self.map_clock(thread)?
+                        && clock::patch_vdso(thread, value as u64, self.saves_stops());
                     if !is_patched {
                         // Without a vDSO, each read of the clock is a system call.
                         thread.write_words(entry, &[libc::AT_IGNORE as i64]);

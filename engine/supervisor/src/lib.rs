@@ -25,7 +25,6 @@
 //! * `inspection`: shows that to `dscheck crash`, while the program runs.
 //! * `overlay`: the layers of a large folder in such a test.
 //! * `inodes`, `rdrand`: make the times of files and the processor's random numbers deterministic.
-//! * `rules`: the behaviours that differ between revisions of plans.
 //! * `tracee`, `maps`, `os`: wrap the kernel's interfaces.
 //!
 //! A *stop* is a point at which a thread returns control to the supervisor, usually a trapped call. A
@@ -49,7 +48,6 @@ mod os;
 mod overlay;
 mod processes;
 pub mod rdrand;
-mod rules;
 mod scheduler;
 mod spinning;
 mod stalls;
@@ -81,7 +79,6 @@ use inodes::Inodes;
 use network::Network;
 pub use os::FailedCall;
 pub use overlay::Overlay;
-pub use rules::Rules;
 use scheduler::Schedule;
 pub use spinning::share_loops;
 pub use stalls::{Stall, StallPoint};
@@ -118,7 +115,6 @@ pub struct Supervisor {
     pub layout_failure: Option<FailedCall>,
     /// Only where `pidfd_getfd` is denied.
     receiver: Option<Rc<Receiver>>,
-    rules: Rules,
     clock: Clock,
     disk: Disk,
     disk_errors: DiskErrors,
@@ -179,7 +175,6 @@ impl Supervisor {
             is_crash_test: false,
             layout_failure: launch::fix_addresses().err(),
             receiver: None,
-            rules: Rules::default(),
             clock: Clock::new()?,
             inodes: Inodes::new(folders.clone(), is_isolated),
             host: Host::default(),
@@ -219,19 +214,25 @@ impl Supervisor {
         Ok(())
     }
 
+    /// Returns whether the program runs with fewer stops and turns, as servers do. See "Cost" in
+    /// docs/design/supervisor.md.
+    fn saves_stops(&self) -> bool {
+        self.network.is_some()
+    }
+
     /// Starts a program in the current directory, and stops it before its first instruction.
     ///
-    /// The seed decides its entropy and its schedule.
+    /// The seed decides its entropy and its schedule. `loses_appended_data` says whether a power loss may keep
+    /// the length of an append without its data.
     pub fn start(
         &mut self,
         command: &[CString],
         environment: &[CString],
         seed: u64,
-        rules: Rules,
+        loses_appended_data: bool,
     ) -> io::Result<()> {
         self.kill();
-        let rules = Rules { saves_stops: rules.saves_stops && self.network.is_some(), ..rules };
-        (self.rules, self.disk.rules) = (rules, rules);
+        self.disk.loses_appended_data = loses_appended_data;
         self.exit_status = None;
         self.entropy = Random::new(seed, 0);
         self.schedule = Schedule::new(self.entropy.bits());
@@ -240,18 +241,10 @@ impl Supervisor {
         if self.is_isolated {
             isolation::choose_next_process_id(&mut self.entropy);
         }
-        if let Some(network) = &mut self.network {
-            if !(self.is_isolated || rules.has_linux_calls) {
-                return Err(io::Error::other("the sockets of so early a plan need namespaces"));
-            }
-            network.has_tcp_states = rules.has_tcp_states;
-        }
-        if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls && self.is_isolated) {
+        if let Some(network) = self.network.as_mut().filter(|_| self.is_isolated) {
             network.sockets.start(network.address)?;
         }
-        if rules.hides_host {
-            self.prepare_host();
-        }
+        self.prepare_host();
         self.roots.clear();
         self.add_program(command, environment)
     }

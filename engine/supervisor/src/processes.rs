@@ -23,7 +23,7 @@ impl Supervisor {
                 Some((thread, _)) => self.early_threads.push(thread), // new, and not registered yet
                 None => {
                     // The watchdog's alarm has interrupted the wait.
-                    let searches_early = self.rules.saves_stops && has_familiar_loop();
+                    let searches_early = self.saves_stops() && has_familiar_loop();
                     if let Some(used) = self.watchdog.check(&mut self.threads[id], searches_early) {
                         self.threads[id].stalled_until = self.clock.after(used);
                         self.caveats.was_preempted = true;
@@ -61,7 +61,7 @@ impl Supervisor {
     }
 
     pub(super) fn create_first_thread(&self, process: Tracee) -> io::Result<Thread> {
-        let duplicator = Duplicator::new(process, self.receiver.clone(), self.rules.saves_stops)?;
+        let duplicator = Duplicator::new(process, self.receiver.clone(), self.saves_stops())?;
         Ok(Thread::first_of_process(process, duplicator))
     }
 
@@ -70,9 +70,7 @@ impl Supervisor {
         let parent = &self.threads[parent];
         let is_thread = child.belongs_to(parent.process);
         let mut thread = if is_thread { parent.sibling(child) } else { self.create_first_thread(child)? };
-        if self.rules.has_linux_calls {
-            thread.signalfd_mask = parent.signalfd_mask;
-        }
+        thread.signalfd_mask = parent.signalfd_mask;
         self.threads.push(thread);
         // A new thread begins with a stop. `wait_for_stop` may have seen it while it waited for the parent.
         if !std::mem::take(&mut self.early_threads).contains(&child) {
@@ -124,9 +122,7 @@ impl Supervisor {
         self.streams.end_command(id, self.clock.now(), status);
         self.timers.retain(|timer| timer.process != id);
         self.release_vfork_parent(id);
-        if self.rules.has_linux_calls {
-            self.wake_changed_futexes(); // the kernel has marked the robust mutexes that the process held
-        }
+        self.wake_changed_futexes(); // the kernel has marked the robust mutexes that the process held
         self.expect_signal(None); // any thread may have a SIGCHLD pending
         for thread in self.threads.iter_mut() {
             if thread.wait().is_some_and(|wait| matches!(wait.event, Event::Retry)) {

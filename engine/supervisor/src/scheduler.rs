@@ -98,7 +98,7 @@ impl Supervisor {
             }
             let is_last = next_time > until || self.streams.must_end_turn;
             // Once all of a server's threads wait or the turn ends, its closes are sent.
-            let is_due = ready.is_empty() || (is_last && self.rules.has_tcp_states);
+            let is_due = ready.is_empty() || is_last;
             if let Some(network) = self.network.as_mut().filter(|_| is_due) {
                 if has_closes {
                     network.collect_closes();
@@ -172,9 +172,7 @@ impl Supervisor {
             // other signal is delivered when the thread is next resumed.
             Stop::Signal(libc::SIGSEGV) if self.emulate_cycle_counter(id) => {}
             Stop::Signal(libc::SIGSEGV) if self.follow_store(id)? => {}
-            Stop::Signal(libc::SIGILL) if self.rules.hides_host && self.emulate_rdrand(id) => {
-                self.count_call(id)
-            }
+            Stop::Signal(libc::SIGILL) if self.emulate_rdrand(id) => self.count_call(id),
             // A preemption can overtake the trap of a single step or a breakpoint of the supervisor.
             Stop::Signal(libc::SIGTRAP) if self.caveats.was_preempted && id.is_at_debug_trap()? => {}
             Stop::Signal(signal) => self.threads[id].next_signal = signal,

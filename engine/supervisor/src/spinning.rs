@@ -99,7 +99,7 @@ impl Supervisor {
     /// If the thread reaches another stop during the search, such as a system call, it returns that stop. If
     /// no state recurs, it returns `None`. `is_timed` says whether the watchdog has started the search.
     pub(super) fn stall_if_spinning(&mut self, id: Tracee, is_timed: bool) -> io::Result<Option<Stop>> {
-        let uses_anchor = self.rules.saves_stops && self.threads[id].spin_count < STALLS_AT_ANCHOR;
+        let uses_anchor = self.saves_stops() && self.threads[id].spin_count < STALLS_AT_ANCHOR;
         let is_early = is_timed && self.watchdog.is_early;
         if is_early && !is_familiar(id.registers().rip) {
             return Ok(None);
@@ -139,7 +139,7 @@ impl Supervisor {
         // A, because at a fixed offset it might always hold a lock that another thread needs.
         let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
         let least = (0..cycle.len()).min_by(|&one, &other| rotation(one).cmp(rotation(other))).unwrap_or(0);
-        if is_timed && !is_early && self.rules.hides_host && !self.watchdog.confirm_cycle(cycle[least]) {
+        if is_timed && !is_early && !self.watchdog.confirm_cycle(cycle[least]) {
             return Ok(None);
         }
         let anchor = if uses_anchor { self.known_loop.learn(&cycle) } else { None };
@@ -177,7 +177,7 @@ impl Supervisor {
     fn stall_spinner(&mut self, id: Tracee) -> Stop {
         self.log_event(id, || format!("spins in a loop at {:#x}", id.registers().rip));
         // It probably waits for a stalled thread, and each further look at it takes many single steps.
-        let others = self.threads.iter().filter(|other| other.spin_count == 0 && self.rules.saves_stops);
+        let others = self.threads.iter().filter(|other| other.spin_count == 0 && self.saves_stops());
         let end_of_stalls =
             others.map(|other| other.stalled_until).max().unwrap_or(0).min(self.clock.after(MAX_STALL));
         let thread = &mut self.threads[id];

@@ -249,7 +249,7 @@ impl Streams {
 /// Writes to a blocking pipe or socket until it is full, and returns the number of bytes.
 ///
 /// `POLLOUT` on a pipe guarantees space for only `PIPE_BUF` bytes, so a larger write could block.
-pub fn write_what_fits(mut file: &File, data: &[u8]) -> io::Result<usize> {
+fn write_what_fits(mut file: &File, data: &[u8]) -> io::Result<usize> {
     let mut count = 0;
     while count < data.len() && os::is_ready(file, libc::POLLOUT) {
         count += file.write(&data[count..data.len().min(count + libc::PIPE_BUF)])?;

@@ -101,12 +101,6 @@ pub enum Event {
         pipe: (u64, u64),
         descriptor: i64,
     },
-    /// A pipe has space for more of a write that is too large to be atomic.
-    Space {
-        file: Duplicate,
-        data: Vec<u8>,
-        written: usize,
-    },
     /// A simulated `fsync` or similar call, which ends at the deadline.
     Sync(PendingSync),
     /// A process ends, or the deadline comes. The call has been rewound, so that it is then tried again.
@@ -132,7 +126,6 @@ impl Wait {
                 entries.extend(files.iter().map(|(file, events)| os::poll_entry(file, *events)));
             }
             Event::Transfer { file, events, .. } => entries.extend([os::poll_entry(file, *events)]),
-            Event::Space { file, .. } => entries.extend([os::poll_entry(file, libc::POLLOUT)]),
             _ => {}
         }
     }

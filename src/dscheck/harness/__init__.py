@@ -11,7 +11,6 @@ In reading order:
     partitions   which links each shape of partition cuts
     roles        names the nodes of an application, and the faults that aim at them
     account      counts the calls and faults, so that the result can say what was tested
-    revisions    the rules by which a simulated plan of each release is executed
     relocation   finds the files of a saved plan in another checkout
 
 Times are in nanoseconds. Account and doubt are defined in `dscheck.common`, and final read in

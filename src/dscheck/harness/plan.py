@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from dataclasses import asdict, dataclass
-from typing import Any, ClassVar, Final, Literal, Protocol, get_args
+from typing import Any, Final, Literal, Protocol, get_args
 
 from dscheck.common.options import OptionError
 from dscheck.common.stored import Shape, StoredFileError, find_mismatch
@@ -194,8 +194,6 @@ class Plan:
 
     It then uses the same random numbers as that run, and its own `seed` only identifies it.
     """
-    rounds: ClassVar[None] = None
-    """Always None. It exists because programs for release 0.3.0 may read it."""
 
     @property
     def random_seed(self) -> int:

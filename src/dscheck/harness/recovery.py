@@ -65,8 +65,6 @@ class RecoveryRules:
     """
     reads_first: bool = False
     """Whether to take final reads before probing too, since a probe's write may repair a lost update."""
-    allows_backoff: bool = True
-    """Whether each wait lasts at least `BACKOFF_FACTOR` times the longest fault."""
 
 
 class Recovery:
@@ -87,8 +85,7 @@ class Recovery:
 
     def run(self, faults: Sequence[Fault]) -> None:
         self._had_faults = had_faults = bool(faults)
-        if self._rules.allows_backoff:
-            self._load.backoff = BACKOFF_FACTOR * max((one.end - one.begin for one in faults), default=0)
+        self._load.backoff = BACKOFF_FACTOR * max((one.end - one.begin for one in faults), default=0)
         self._nodes.finish_healing(self._timeout)
         self._load.begin_recovery()
         reads_first = had_faults and self._rules.reads_first

@@ -20,14 +20,6 @@ from dscheck.common.launching.access import create_work_folder
 
 class Runtime:
     is_simulated = False
-    saves_stops = False
-    """Whether this is a simulation's client program, under that rule of `harness/revisions.py`."""
-    inspects_rollbacks = True
-    """False in a simulation without that rule."""
-    has_project_environment = True
-    """False if a simulated plan lacks that rule."""
-    restarts_with_backoff = False
-    """Whether this is a simulation with that rule."""
 
     def monotonic_ns(self) -> int:
         return time.monotonic_ns()

@@ -133,7 +133,6 @@ class Clients:
     ) -> None:
         self._nodes, self._seed, self._timeout = node_names, seed, timeout
         self._now, self._send, self._schedule = now, send, schedule
-        self._rules = workload_factory.settings.rules
         self._marks_final_reads = workload_factory.needs_settling
         """Whether the history marks the reads of `finish` as final, because replicas converge first."""
         with locate_errors():
@@ -288,7 +287,6 @@ class Clients:
             generate_unique_values(step.number),
             step.client.memory,
             is_final=step.is_final and self._marks_final_reads,
-            _plan_rules=self._rules,
         )
         error = ""
         earlier_memory = dict(client.memory) if step.is_final else {}  # a final read keeps its position there

@@ -199,19 +199,19 @@ class SimulatedNodes(Nodes):
             scope = "between nodes" if len(fault.nodes) == len(self._nodes) else f"to and from {fault.detail}"
             messages = f"`{step.only}` messages" if step.only else "messages"
             probability, fault.detail = step.amount / 100, f"{step.amount}% of the {messages} {scope}"
-            if self._holds_messages(step):
+            if _holds_messages(step):
                 fault.detail = f"all {messages} {scope}"
         return partial(self._disturb_links, step, fault, pairs, probability)
 
     def _disturb_links(self, step: FaultStep, fault: Fault, pairs: _Links, probability: float) -> _Heal:
         """Add the fault to each link, where it affects a message with this probability."""
-        network, seed, max_delay = self._world.network, self._world.surroundings.seed, MAX_DELAY
-        if self._world.settings.rules.varies_delays:  # some bugs need a message that is only slightly late
-            max_delay //= Random(f"{seed} {step.time} delay").choice((1, 4, 16))
+        network, seed = self._world.network, self._world.surroundings.seed
+        # Some bugs need a message that is only slightly late.
+        max_delay = MAX_DELAY // Random(f"{seed} {step.time} delay").choice((1, 4, 16))
         added = []
         for pair in pairs:
             link, random = network.get_link(*pair), RandomStream(seed, f"{step.fault} {step.time} {pair}")
-            held: list[tuple[Packet, float]] | None = [] if self._holds_messages(step) else None
+            held: list[tuple[Packet, float]] | None = [] if _holds_messages(step) else None
             link_fault = LinkFault(fault, probability, random, max_delay, step.only, held)
             link.faults.append(link_fault)
             added.append((link, link_fault))
@@ -222,11 +222,10 @@ class SimulatedNodes(Nodes):
 
         return heal
 
-    def _holds_messages(self, step: FaultStep) -> bool:
-        """Whether the step is a delay of 100%, which holds all its messages back until it ends."""
-        return (
-            step.kind == "delay" and step.amount == 100 and self._world.settings.rules.holds_delayed_messages
-        )
+
+def _holds_messages(step: FaultStep) -> bool:
+    """Return whether the step is a delay of 100%, which holds all its messages back until it ends."""
+    return step.kind == "delay" and step.amount == 100
 
 
 def list_nodes_to_stop(world: World, step: FaultStep) -> list[Node]:
@@ -240,8 +239,7 @@ def list_nodes_to_stop(world: World, step: FaultStep) -> list[Node]:
     """
     if step.needs_point or (step.kind in NETWORK_FAULTS and step.trigger == "time"):
         return []
-    is_for_all = step.fault in PARTITIONS or not world.settings.rules.stops_only_targets
-    return [world.nodes[name] for name in (world.nodes if is_for_all else step.nodes)]
+    return [world.nodes[name] for name in (world.nodes if step.fault in PARTITIONS else step.nodes)]
 
 
 def describe_fault_step(step: FaultStep, injection: Injection | None) -> str:

@@ -72,8 +72,6 @@ class SimulatedLoad(Load):
         are the functions whose last calls have all failed.
         """
         if self._nodes.last_heal_line is None:
-            if not self._world.settings.rules.judges_each_node:
-                return {}
             counts = count_calls_since_success(self._clients.recorder.lines)
             return {name: "" for name, count in counts.items() if count >= _MIN_FAILURES}
         earlier, successes = self._earlier_successes, self._count_by_function()
@@ -82,11 +80,7 @@ class SimulatedLoad(Load):
         return {name: "" for name, count in earlier.items() if successes[name] == count}
 
     def list_unanswered(self) -> list[Unanswered]:
-        log = self._clients.requests
-        if not self._world.settings.rules.judges_each_node:
-            counts = log.count_without_any_reply(self._recovery_start)
-        else:
-            counts = log.count_unanswered(self._recovery_start)
+        counts = self._clients.requests.count_unanswered(self._recovery_start)
         return [Unanswered(node, f"{kind} request", sent) for (node, kind), sent in counts.items()]
 
     def list_owing_nodes(self) -> list[str]:

@@ -15,9 +15,6 @@ finish its setup, so they are not held forever. During a setup, a message is del
     a peer, after a restart     when the setup has ended, 10 ms after the node has sent a message to a peer,
                                 or after half of `init_timeout`, whichever is first
 
-Without the rule `orders_setup`, the peers' messages are held in every setup, until its end or half of
-`init_timeout`.
-
 A `topology` that fails after a restart is repeated.
 """
 
@@ -81,7 +78,7 @@ class NodeSetup:
     def is_first(self) -> bool:
         """Whether the first setup, which follows Maelstrom's order, has yet to end."""
         has_ended = self._is_running and not self.unanswered
-        return self._settings.rules.orders_setup and not (self._incarnation or has_ended)
+        return not (self._incarnation or has_ended)
 
     def begin(self) -> None:
         """Send the first request to the program, which has just started."""
@@ -107,8 +104,7 @@ class NodeSetup:
         if not (self.unanswered and body.get("in_reply_to") == self._last_msg_id):
             return
         request = self.unanswered[0]["type"]
-        has_restarted = self._incarnation and self._settings.rules.repeats_topology
-        if has_restarted and (request, body.get("type")) == ("topology", "error"):
+        if self._incarnation and (request, body.get("type")) == ("topology", "error"):
             # A fault may keep the node from reaching its neighbours, so the request is repeated.
             self._events.schedule(self._events.now + SECOND, self._continue, self._incarnation)
             return
@@ -132,8 +128,7 @@ class NodeSetup:
 
     def note_message_to_peer(self, time: int) -> None:
         """The node has sent a message to a peer during its setup, so it may be waiting for the reply."""
-        if self._settings.rules.orders_setup:
-            self._admit_peers_later(time, _HANDLER_TIME)
+        self._admit_peers_later(time, _HANDLER_TIME)
 
     def _continue(self, incarnation: int) -> None:
         if incarnation != self._incarnation:

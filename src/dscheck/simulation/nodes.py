@@ -117,11 +117,9 @@ class Node:
     ) -> None:
         self.name, self.machine, self._surroundings = name, machine, surroundings
         settings = surroundings.settings
-        machine.name, machine.rules = name, settings.rules
+        machine.name = name
         has_power_losses = "power" in map(get_fault_kind, settings.faults)
-        self._reports_risk = (
-            self._can_report_risk and has_power_losses and machine.rules.stops_at_tearable_writes
-        )
+        self._reports_risk = self._can_report_risk and has_power_losses
         machine.stops_at_tearable_write = self._reports_risk
         self._events, self._network = surroundings.events, surroundings.network
         self._peers = settings.node_names
@@ -344,10 +342,7 @@ class Node:
         the network's mean latency, but to at most 5 ms. Each turn without input multiplies it by 4: with a
         latency of 0.5 ms, it is 0.5, 2, 8 and then 10 ms.
         """
-        if not self.machine.rules.scales_lookahead:
-            wanted = 2 * last
-        else:
-            wanted = max(4 * last, min(self._network.latency, MAX_LOOKAHEAD // 2))
+        wanted = max(4 * last, min(self._network.latency, MAX_LOOKAHEAD // 2))
         return min(max(wanted, MIN_LOOKAHEAD), MAX_LOOKAHEAD)
 
     def _drain_inbox(self, process: Process) -> bytes:

@@ -19,7 +19,7 @@ the second is answered, the node may be stuck in either of the others, and must 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Final
 
 from dscheck.harness.plan import MILLISECOND
@@ -38,19 +38,9 @@ class Request:
     has_timed_out: bool = False
 
 
-@dataclass(slots=True)
-class _OpenRequests:
-    """The open requests of one target. The last two fields serve only `count_without_any_reply`."""
-
-    unsettled: list[Request] = field(default_factory=list)
-    last_reply: int = -1
-    """The time of the target's last reply; -1 if there was none."""
-    since_last_reply: list[Request] = field(default_factory=list)
-
-
 class RequestLog:
     def __init__(self) -> None:
-        self._open = defaultdict[Target, _OpenRequests](_OpenRequests)
+        self._unsettled = defaultdict[Target, list[Request]](list)
         self._first_replies: dict[Target, int] = {}
         self.ignored = Counter[Target]()
         """For each target, the number of requests that timed out although it had answered an earlier one.
@@ -65,16 +55,14 @@ class RequestLog:
             self.ignored[request.target] += 1
 
     def add_request(self, target: Target, now: int) -> Request:
-        request, requests = Request(target, now), self._open[target]
-        requests.unsettled.append(request)
-        requests.since_last_reply.append(request)
+        request = Request(target, now)
+        self._unsettled[target].append(request)
         return request
 
     def add_reply(self, request: Request, now: int) -> None:
-        requests, earliest = self._open[request.target], request.sent - _REORDERING_TIME
+        requests, earliest = self._unsettled[request.target], request.sent - _REORDERING_TIME
         self._first_replies.setdefault(request.target, now)
-        unsettled = [other for other in requests.unsettled if other is not request and other.sent > earliest]
-        self._open[request.target] = _OpenRequests(unsettled, now)
+        requests[:] = [other for other in requests if other is not request and other.sent > earliest]
 
     def count_unanswered(self, since: int) -> dict[Target, int]:
         """For each target that owes an answer, count the unsettled requests that were sent since a time.
@@ -84,15 +72,7 @@ class RequestLog:
         the unsettled requests are older than `since`.
         """
         return {
-            target: sum(request.sent >= since for request in requests.unsettled)
-            for target, requests in self._open.items()
-            if any(request.has_timed_out or request.sent <= since for request in requests.unsettled)
-        }
-
-    def count_without_any_reply(self, since: int) -> dict[Target, int]:
-        """The same for plans of release 0.3.0, in which any reply settles all requests of its type."""
-        return {
-            target: sum(request.sent >= since for request in requests.since_last_reply)
-            for target, requests in self._open.items()
-            if requests.since_last_reply and requests.last_reply < since
+            target: sum(request.sent >= since for request in requests)
+            for target, requests in self._unsettled.items()
+            if any(request.has_timed_out or request.sent <= since for request in requests)
         }

@@ -95,7 +95,6 @@ def _choose_recovery_rules(world: MaelstromWorld, seed: int) -> RecoveryRules:
         settle_advice=f" (if their retries or gossip take longer, raise {format_option('settle')})",
         needs_every_node=needs_settling,
         reads_first=needs_settling and Random(f"{seed} recovery").random() < 0.5,
-        allows_backoff=settings.rules.allows_backoff,
     )
 
 

@@ -22,7 +22,6 @@ from dscheck.harness.plan import (
     require_shape,
     require_time,
 )
-from dscheck.harness.revisions import REVISION, Rules, find_rules
 from dscheck.harness.roles import list_role_faults, name_replicas, require_role_name, select_replicas
 
 MAX_NODES: Final = 100
@@ -116,12 +115,9 @@ class Settings:
 
     `keys` includes `key_lifetime` and `read_weight`. In the settings of one run, these have been drawn.
     """
-    revision: int = REVISION
-    """The plan revision. The files of release 0.3.0 lack this field, and have revision 1."""
 
     def __post_init__(self) -> None:
         require_range("nodes", self.nodes, 1, MAX_NODES)
-        require_range("revision", self.revision, 1, REVISION)
         require_range("keys", self.keys, 1, 1000)
         for name in ("key_lifetime", "read_weight"):
             if not 0 < (factor := getattr(self, name)) <= 1000:
@@ -149,10 +145,6 @@ class Settings:
                 raise OptionError(f"there is no fault {fault!r:.80}. {suggest(fault, FAULTS)}")
             if self.nodes < (needed := count_needed_nodes(fault)):
                 raise OptionError(f"{fault} affects messages between nodes, so use at least {needed} nodes")
-
-    @property
-    def rules(self) -> Rules:
-        return find_rules(self.revision)
 
     @property
     def node_names(self) -> tuple[str, ...]:
@@ -213,10 +205,7 @@ class Settings:
     def from_json(cls, data: Any) -> Settings:
         """Raises StoredFileError with the problem; the caller adds the name of the file."""
         require_shape(data, _SETTINGS_SHAPE, "settings")
-        if data.get("revision", 1) > REVISION:
-            raise StoredFileError(f"settings: revision {data['revision']} is too new, so upgrade dscheck")
-        values: dict[str, Any] = {"revision": 1}
-        values |= {field.name: data[field.name] for field in fields(cls) if field.name in data}
+        values = {field.name: data[field.name] for field in fields(cls) if field.name in data}
         try:
             values |= {name: tuple(data.get(name, ())) for name in _LISTS}
             return cls(**values)
@@ -235,7 +224,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "latency_distribution": (str, None),
     "topology": str,
     "concurrency?": (int, None),
-    **dict.fromkeys(("backlog?", "keys?", "revision?", "fault_duration?"), int),
+    **dict.fromkeys(("backlog?", "keys?", "fault_duration?"), int),
     **dict.fromkeys(("key_lifetime?", "read_weight?"), float),
     "own_steps?": [str],
     "roles?": [str],
@@ -243,7 +232,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "drawn?": [str],
     **dict.fromkeys(("late_replies?", "records_offsets?", "starts_slowly?", "aims_crashes?"), bool),
 }
-"""A name that ends with `?` may be missing, as in the files of revision 1."""
+"""A name that ends with `?` may be missing, and then has its default."""
 
 
 def count_needed_nodes(fault: str) -> int:

@@ -122,10 +122,9 @@ class MaelstromWorld(World):
         """
         nodes = self.nodes.values()
         self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
-        if self.settings.rules.orders_setup:
-            self._wait_for_nodes(timeout, lambda node: node.setup.is_initialised)
-            for node in nodes:
-                node.setup.send_topology()
+        self._wait_for_nodes(timeout, lambda node: node.setup.is_initialised)
+        for node in nodes:
+            node.setup.send_topology()
         self._wait_for_nodes(timeout, lambda node: node.is_ready)
 
     def _wait_for_nodes(self, timeout: int, has_answered: Callable[[Node], bool]) -> None:
@@ -153,8 +152,7 @@ class MaelstromWorld(World):
             self.nodes[sender].setup.handle_reply(packet)
 
     def handle_kill(self, node: str) -> None:
-        if self.settings.rules.resets_clients:
-            self.clients.reset_connections(node)
+        self.clients.reset_connections(node)
 
     def _refuse(self, client: str, node: str, request: dict[str, Any]) -> None:
         """Fail a call to a node that is down, like a refused connection.

@@ -5,7 +5,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from dscheck.harness.revisions import find_rules
 from dscheck.recording.assertions.results import FailedAssertionError, InconclusiveAssertionError
 from dscheck.recording.runtime import use_runtime
 from faults.recording.test_assertions import Clock, load
@@ -23,7 +22,7 @@ FORMS = [
 ]
 
 
-def work_off(folder, body, *, jobs=30, seconds=8.0, lost=0, outage=10, idle=0, is_simulated=True, revision=6):
+def work_off(folder, body, *, jobs=30, seconds=8.0, lost=0, outage=10, idle=0, is_simulated=True):
     """Check a worker that begins after an outage, and needs `seconds` for each job. Return the account."""
     clock = Clock()
     clock.is_simulated = is_simulated
@@ -31,7 +30,6 @@ def work_off(folder, body, *, jobs=30, seconds=8.0, lost=0, outage=10, idle=0, i
     client.done = lambda: set(range(min(jobs - lost, int((clock.now - outage - idle) / seconds))))
     client.is_idle, client.has = lambda: client.done() == client.jobs, lambda job: job in client.done()
     assertions = load(folder, "pass", f"@eventually(within=10)\ndef done(self, client):\n{indent(body, ' ')}")
-    assertions._workload._plan_rules = find_rules(revision)
     with use_runtime(clock):
         for _ in range(jobs):
             assertions.act(client)
@@ -73,8 +71,3 @@ def test_value_that_keeps_changing_hides_no_lost_job(tmp_path, value, is_simulat
 def test_long_backlog_is_undecided_in_real_time(tmp_path):
     with pytest.raises(InconclusiveAssertionError, match="still working off"):
         work_off(tmp_path, COUNTED, is_simulated=False)
-
-
-def test_earlier_plan_keeps_its_limit(tmp_path):
-    with pytest.raises(FailedAssertionError, match="after 10 s without faults; to"):
-        work_off(tmp_path, COUNTED, revision=5)

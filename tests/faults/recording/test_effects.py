@@ -6,14 +6,12 @@ import socket
 import subprocess
 import sys
 from contextlib import closing, contextmanager, suppress
-from dataclasses import replace
 from itertools import count
 from random import Random
 from types import SimpleNamespace
 
 import pytest
 
-from dscheck.harness.revisions import find_rules
 from dscheck.recording import Application, NoEffect, Role, Session, open_connection
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.systems import load_system_class
@@ -103,11 +101,6 @@ def refuse_after(statement):
 )
 def test_requests_of_a_session(block, outcome):
     assert record_failure(create_client(Store()), block) == outcome
-
-
-def test_earlier_plan_keeps_its_outcome():
-    client = replace(create_client(Store()), _plan_rules=find_rules(5))
-    assert record_failure(client, refuse_after("SET")) == "fail"
 
 
 def test_own_transaction_undoes_its_requests():

@@ -186,8 +186,7 @@ def test_followers_may_redirect(workload: str, system: type[FakeSystem], simulat
         (sql.LosesAllCommits, "rate-limiter", "not linearizable"),
     ],
 )
-def test_only_new_plans_make_the_reads_that_were_added(
+def test_simulated_clients_make_the_reads_that_a_promise_needs(
     system: type[FakeSystem], workload: str, anomaly: str
 ) -> None:
     assert anomaly in list_anomalies(system, workload, 0, simulate=True)
-    assert not list_anomalies(system, workload, 0, simulate=True, revision=3)

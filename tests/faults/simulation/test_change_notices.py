@@ -6,7 +6,6 @@ from contextlib import closing
 import pytest
 
 from dscheck.harness.plan import SECOND
-from dscheck.harness.revisions import REVISION, find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine
 from dscheck.simulation.servers.host import ServerHost
@@ -33,10 +32,9 @@ os.mkdir("d")
 
 @pytest.fixture
 def start(needs_supervisor):
-    def start(code, revision=REVISION):
+    def start(code):
         program = Program((sys.executable, "-ISuc", code), {})
         machine = host.create_machine_for(program, ServerMachine)
-        machine.rules = find_rules(revision)
         machine.join_network(pack_host(1))
         machine.add_program(program, None)
         machine.start(0)
@@ -74,7 +72,3 @@ def test_a_turn_can_end_directly_after_a_change(start):
     machine = start("import os; os.mkdir('a'); os.mkdir('b')")
     assert list_changes(machine.run(0, SECOND, stop_at_output=True)) == ["mkdir a"]
     assert set(machine.take_changes()[0]) == {".", "./a"}
-
-
-def test_earlier_plans_get_no_notices(start):
-    assert list_changes(start(CHANGES, 6).run(0, SECOND)) == []

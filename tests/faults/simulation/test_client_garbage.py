@@ -48,12 +48,12 @@ class Users(Workload):
 def count_finalised(tmp_path):
     """Return a function that makes calls which leave cycles, and lists how many were finalised by each."""
 
-    def run(*, calls, cycles, revision=8, prelude="pass"):
+    def run(*, calls, cycles, prelude="pass"):
         (file := tmp_path / "mine.py").write_text(SOURCE.format(cycles=cycles, prelude=prelude))
         setup = simulate_system(str(file), time=1e-9)._setup
         plan = Plan(0, tuple(CallStep(10 * number * MILLISECOND, "box", number) for number in range(calls)))
         with open_runner(setup) as runner:
-            runner = runner.with_settings(replace(setup.settings, revision=revision, concurrency=1))
+            runner = runner.with_settings(replace(setup.settings, concurrency=1))
             history = runner.attempt(plan, Budget(Limits())).run.history
         counts = [line["result"] for line in map(json.loads, history.splitlines()) if "result" in line]
         assert len(counts) >= calls  # a final call may follow
@@ -78,6 +78,5 @@ def test_class_can_disable_collections(count_finalised):
     assert count_finalised(calls=120, cycles=100, prelude="gc.disable()")[-1] == 0
 
 
-@pytest.mark.parametrize(("revision", "is_collected"), [(7, True), (8, False)])
-def test_earlier_plan_keeps_the_threshold_of_python(count_finalised, revision, is_collected):
-    assert (count_finalised(calls=1, cycles=5000, revision=revision)[0] > 0) == is_collected
+def test_the_threshold_of_python_starts_no_collection(count_finalised):
+    assert count_finalised(calls=1, cycles=5000)[0] == 0

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from dscheck import simulate
-from dscheck.harness.revisions import find_rules
 from faults.simulation.test_host import ECHO, open_host, python, supervise
 from faults.simulation.test_host_files import with_and_without_namespaces
 from faults.simulation.test_supervisor import finish
@@ -79,10 +78,6 @@ def test_table_of_users_has_that_home(monkeypatch):
     monkeypatch.delenv("HOME", raising=False)
     code = "import os, pwd; print(pwd.getpwuid(os.getuid()).pw_dir == os.environ['HOME'])"
     assert supervise(python(code), 0) == ["True"]
-
-
-def test_earlier_plan_has_the_users_home(home):
-    assert supervise(["sh", "-c", "echo ~"], 0, rules=find_rules(5)) == [str(home)]
 
 
 @pytest.mark.parametrize("real_time", [False, True])

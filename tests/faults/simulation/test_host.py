@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from dscheck import simulate
-from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.search.replay import replay_folder
@@ -38,12 +37,11 @@ def open_host(command, *, isolate=True):
     return closing(host)
 
 
-def supervise(command, *seeds, isolate=True, rules=None):
+def supervise(command, *seeds, isolate=True):
     """Return the output for each seed. All machines exist at once, so the kernel numbers them differently."""
     with open_host(command, isolate=isolate) as host:
         machines = [host.create_machine() for _ in seeds]
         for machine, seed in zip(machines, seeds, strict=True):
-            machine.rules = rules or machine.rules
             machine.start(seed)
         return [finish(machine) for machine in machines]
 
@@ -246,7 +244,6 @@ def test_rdrand_and_rdseed_are_seeded(tmp_path, place):
     assert all(one != two for one, two in zip(first.split()[:5], other.split()[:5], strict=True))
     for output in (first, run_natively(command, tmp_path)):
         assert re.fullmatch(r"(\w{16}\n){2}0{8}\w{8}\nf{12}\w{4}\n0{8}\w{8}\n90f0c70f 90f0c70f", output)
-    assert len(set(supervise(command, 1, 1, rules=find_rules(3)))) == 2
 
 
 # The inner loop changes no register, so it looks like a thread that spins. It takes some microseconds.

@@ -11,7 +11,6 @@ import pytest
 
 from dscheck import simulate
 from dscheck.harness.relocation import Relocation
-from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines import fixed_files, supervised
 from dscheck.simulation.search.host_files import HostFiles
 from dscheck.simulation.search.replay import replay_folder
@@ -45,9 +44,7 @@ def test_a_program_reads_the_fixed_files(isolate):
 
 
 @pytest.mark.slow
-def test_an_earlier_plan_has_the_files_and_the_name_of_the_host():
-    command = ["sh", "-c", "uname -n; cat /etc/passwd"]
-    assert supervise(command, 0, rules=find_rules(4)) == [run_natively(command, "/")]
+def test_the_name_of_the_host_is_fixed():
     assert supervise(["uname", "-n"], 0) == ["dscheck"]
 
 

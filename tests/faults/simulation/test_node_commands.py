@@ -6,7 +6,6 @@ import sqlite3
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 from subprocess import CalledProcessError
@@ -163,24 +162,18 @@ def test_simulated_command_that_keeps_exiting_fails_with_its_error(record):
 @pytest.mark.slow
 @supervised
 @pytest.mark.parametrize(
-    ("revision", "script", "pauses"),
-    [
-        (8, "exit 1", [1, 2, 4, 8, 8]),
-        (8, "exit 0", [1, 1, 1, 1, 1]),
-        (8, "sleep 10; exit 1", [11, 11]),
-        (7, "exit 1", [1, 1, 1, 1, 1]),
-    ],
+    ("script", "pauses"),
+    [("exit 1", [1, 2, 4, 8, 8]), ("exit 0", [1, 1, 1, 1, 1]), ("sleep 10; exit 1", [11, 11])],
 )
-def test_simulated_command_that_keeps_failing_is_restarted_with_backoff(record, revision, script, pauses):
+def test_simulated_command_that_keeps_failing_is_restarted_with_backoff(record, script, pauses):
     roles = f'{BOX} | {{"worker": Role(["sh", "-c", "date +%s; {script}"], restarts=True)}}'
     Path("mine.py").write_text(SOURCE.format(roles=roles, call="        return 1", check="True", members=""))
     setup = simulate_system("./mine.py", time=1e-9)._setup
     with open_runner(setup) as runner:
-        runner = runner.with_settings(replace(setup.settings, revision=revision))
         run = runner.attempt(Plan(0, (CallStep(25 * SECOND, "box", 0),)), Budget(Limits())).run
     starts = [int(line) for line in run.logs["worker"].splitlines() if line.isdigit()]
     assert [later - earlier for earlier, later in pairwise(starts)][: len(pauses)] == pauses
-    assert any("8 s longer than its limits" in text for text in run.account.assumptions) == (revision == 8)
+    assert any("8 s longer than its limits" in text for text in run.account.assumptions)
 
 
 @pytest.mark.exhaustive

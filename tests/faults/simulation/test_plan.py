@@ -9,7 +9,6 @@ import pytest
 
 from dscheck.common.stored import StoredFileError
 from dscheck.harness.plan import CallStep, FaultStep, Plan
-from dscheck.harness.revisions import REVISION
 from dscheck.simulation.settings import FAULT_KINDS, Settings
 
 
@@ -60,14 +59,3 @@ def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
     stored = {"seed": 0, "steps": [CallStep(0, "n0", 0).to_json(), step]}
     with pytest.raises(StoredFileError, match=rf"steps\[1\]: .*{problem}"):
         Plan.from_json(stored).validate(Settings())
-
-
-def test_stored_settings_without_a_revision_have_the_first() -> None:
-    stored = Settings().to_json()
-    assert stored.pop("revision") == REVISION
-    assert Settings.from_json(stored).revision == 1
-
-
-def test_stored_settings_of_a_later_revision_are_refused() -> None:
-    with pytest.raises(StoredFileError, match="upgrade dscheck"):
-        Settings.from_json(Settings().to_json() | {"revision": REVISION + 1})

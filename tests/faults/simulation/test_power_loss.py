@@ -8,7 +8,6 @@ import pytest
 
 from dscheck import Verdict, simulate
 from dscheck.common.launching.access import grant
-from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
 
@@ -59,12 +58,11 @@ def describe_files(machine):
     return " ".join(f"{name.removeprefix('data/')}={describe(data)}" for name, data in files)
 
 
-def list_outcomes(script, *, seeds=range(24), revision=4, isolate=True):
+def list_outcomes(script, *, seeds=range(24), isolate=True):
     outcomes = set()
     with open_host(shell(script), isolate=isolate) as host:
         for seed in seeds:
             with closing(host.create_machine()) as machine:
-                machine.rules = find_rules(revision)
                 run_to_end(machine)
                 machine.lose_power(seed)
                 outcome = describe_files(machine)
@@ -87,8 +85,6 @@ OUTCOMES = {
     "renames keep their order": (OLD + "mv a b; mv b c", {"a=old", "b=old", "c=old"}),
     "a folder": (OLD + "mkdir d; mv a d; mv d e", {"a=old", "d/a=old", "e/a=old"}),
     "a link": (OLD + "ln a b", {"a=old", "a=old b=old"}),
-    "a deletion commits": (OLD + "ln a b; rm a", {"b=old"}),
-    "any sync commits": (OLD + "mv a b; sync b", {"b=old"}),
     "a synchronous write commits": (
         OLD + "exec 3> log; mv a b; echo x | dd of=log oflag=dsync",
         {"b=old log=x"},
@@ -139,7 +135,7 @@ LIMITED_SYNCS = {
 @pytest.mark.parametrize("case", LIMITED_SYNCS)
 def test_a_sync_commits_only_what_it_must(case):
     script, outcomes = LIMITED_SYNCS[case]
-    assert list_outcomes(script, seeds=range(40), revision=8) == outcomes
+    assert list_outcomes(script, seeds=range(40)) == outcomes
 
 
 def test_a_deleted_link_is_restored_as_a_link():
@@ -152,18 +148,11 @@ def test_a_deleted_link_is_restored_as_a_link():
 
 def test_an_append_may_keep_only_its_length():
     script = FILL + "fill x 100 > a; sync a; fill y 50 >> a"
-    earlier = {"a=x*100", "a=x*100,y*50"}
-    assert list_outcomes(script, revision=6) == earlier
-    assert list_outcomes(script, revision=7) == earlier | {"a=x*100,0*50"}
+    assert list_outcomes(script) == {"a=x*100", "a=x*100,y*50", "a=x*100,0*50"}
 
 
 def test_a_rename_is_undone_without_isolation():
     assert list_outcomes(OLD + "echo new > b; mv b a", seeds=[LOSES_ALL], isolate=False) == {"a=old"}
-
-
-def test_revision_1_keeps_all_names_and_no_unsynced_data():
-    script = OLD + "echo new > a; echo new > b; sync .; mv b c"
-    assert list_outcomes(script, seeds=range(8), revision=1) == {"a=old c="}
 
 
 def test_files_that_were_there_before_the_program_are_durable(tmp_path, monkeypatch):
@@ -188,8 +177,8 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
 """
 
 
-@pytest.mark.sampled(ci=21)
-@pytest.mark.parametrize(("isolate", "revision"), [(True, 4), (False, 4), (True, 3), (True, 1)])
+@pytest.mark.sampled(ci=11)
+@pytest.mark.parametrize("isolate", [True, False])
 @pytest.mark.parametrize(
     ("code", "survivor"),
     [
@@ -215,24 +204,22 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
         ("os.pwrite(f, b'far', 10**6); os.fsync(f); os.ftruncate(f, 1)", "oldfar"),
     ],
 )
-def test_what_was_synced_survives(code, survivor, isolate, revision):
+def test_what_was_synced_survives(code, survivor, isolate):
     with open_host(python(WRITER + code), isolate=isolate) as host:
         machine = host.create_machine()
-        machine.rules = find_rules(revision)
         run_to_end(machine)
         machine.lose_power(LOSES_ALL)
         assert run_to_end(machine) == survivor
         assert machine.caveats.syncs | machine.caveats.system_calls == set()
 
 
-@pytest.mark.parametrize(("flags", "caveats"), [(7, {"sync_file_range"}), (2, set())])
-def test_nothing_is_lost_after_a_sync_that_is_not_modelled(flags, caveats):
-    with open_host(python(WRITER + f"os.write(f, b'new'); libc.sync_file_range(f, 0, 0, {flags})")) as host:
+def test_nothing_is_lost_after_a_sync_that_is_not_modelled():
+    io_submit = 209
+    with open_host(python(WRITER + f"os.write(f, b'new'); libc.syscall({io_submit}, 0, 0, 0)")) as host:
         machine = host.create_machine()
-        machine.rules = find_rules(3)
         run_to_end(machine)
-        assert (machine.lose_power(LOSES_ALL) == 0) == bool(caveats)
-        assert machine.caveats.syncs == caveats
+        assert machine.lose_power(LOSES_ALL) == 0
+        assert machine.caveats.syncs == {"io_submit"}
 
 
 @pytest.mark.parametrize("link", ["ln", "ln -s"])

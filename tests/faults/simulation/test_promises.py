@@ -12,7 +12,6 @@ from typing import NamedTuple
 import pytest
 
 from dscheck.common.verdict import Verdict
-from dscheck.harness.revisions import REVISION
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.run import execute
@@ -170,10 +169,10 @@ CASES = [
 ]
 
 
-def check_runs(workload: str, flaw: Flaw, runs: int, revision: int = REVISION) -> Iterator[RunCheck]:
+def check_runs(workload: str, flaw: Flaw, runs: int) -> Iterator[RunCheck]:
     """Check the first runs of `dscheck simulate` with its default options."""
     for seed in range(runs):
-        settings = draw_shape(Settings(drawn=("duration", "rate", "keys"), revision=revision), seed)
+        settings = draw_shape(Settings(drawn=("duration", "rate", "keys")), seed)
         factory = find_workload(workload).configure(settings)
         host = FakeHost(create_program(flaw(Server(workload))))
         yield check_run(execute(host, factory, settings, draw_plan(settings, seed)), factory)
@@ -230,7 +229,6 @@ def test_durable_acks_forbids_stale_committed_offsets(is_stale: bool, signature:
 
 
 @pytest.mark.slow
-def test_only_new_plans_poll_from_the_newest_record() -> None:
+def test_the_final_read_polls_from_the_newest_record() -> None:
     flaw = change_polls(stall_at_newest)
     assert next(check_runs("kafka", flaw, 1)).signature == {"lost-write"}
-    assert next(check_runs("kafka", flaw, 1, revision=3)).verdict is Verdict.HOLDS

@@ -142,8 +142,7 @@ def test_final_reads_are_counted_but_test_nothing_alone() -> None:
     assert check_run(run, BROADCAST).is_vacuous
 
 
-@pytest.mark.parametrize(("revision", "finding"), [(1, None), (2, "hang")])
-def test_a_node_that_is_stuck_in_its_last_request_hangs(revision: int, finding: str | None) -> None:
+def test_a_node_that_is_stuck_in_its_last_request_hangs() -> None:
     class Stuck(Echo):
         count = 0
 
@@ -153,8 +152,8 @@ def test_a_node_that_is_stuck_in_its_last_request_hangs(revision: int, finding: 
                 super().on_echo(message)
 
     calls = [CallStep(0, "n0", number) for number in range(3)]
-    run = FakeHost(Stuck).run(*calls, nodes=1, revision=revision, recovery_timeout=3 * SECOND)
-    assert (run.failure and run.failure.kind) == finding
+    run = FakeHost(Stuck).run(*calls, nodes=1, recovery_timeout=3 * SECOND)
+    assert run.failure.kind == "hang"
 
 
 def test_an_answer_to_a_concurrent_request_does_not_show_that_a_node_works() -> None:

@@ -169,13 +169,11 @@ def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk, sender, mon
     assert all(any(abs(fault.begin - time) < MS / 10 for time in replies) for fault in run.faults)
 
 
-@pytest.mark.sampled(3)
-@pytest.mark.parametrize(
-    ("fault", "revision", "stops"), [("power:all", 3, True), ("kill", 3, False), ("power", 2, False)]
-)
-def test_only_new_plans_with_power_losses_stop_at_tearable_writes(fault, revision, stops) -> None:
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize(("fault", "stops"), [("power:all", True), ("kill", False)])
+def test_only_plans_with_power_losses_stop_at_tearable_writes(fault, stops) -> None:
     host = FakeHost(Echo)
-    host.run(faults=(fault,), revision=revision)
+    host.run(faults=(fault,))
     assert {machine.stops_at_tearable_write for machine in host.machines} == {stops}
 
 
@@ -225,12 +223,6 @@ def test_a_partition_may_cut_one_link() -> None:
     run = FakeHost(Elects).run(FaultStep(0, "partition:link", 3 * SECOND, ("n2", "n0")))
     cut = {(one.sender, one.receiver) for one in run.messages if one.fate == "partitioned"}
     assert cut == {("n0", "n2"), ("n2", "n0")}
-
-
-def test_a_plan_of_the_first_revision_holds_no_messages() -> None:
-    steps = (FaultStep(0, "delay", 5 * SECOND, ("n0",), amount=100), CallStep(5 * SECOND, "n0", 0))
-    run = execute(FakeHost(Elects), find_workload("echo"), Settings(revision=1), Plan(0, steps))
-    assert any(one.fate == "delayed" and one.received < run.faults[0].end for one in run.messages)
 
 
 @pytest.mark.sampled(2)

@@ -6,7 +6,6 @@ from contextlib import closing
 import pytest
 
 from dscheck.harness.plan import SECOND
-from dscheck.harness.revisions import REVISION, find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine
 from dscheck.simulation.servers.files import SystemFolder
@@ -16,10 +15,9 @@ from dscheck.simulation.servers.segments import Kind, Segment, decode_segments, 
 
 @pytest.fixture
 def start(needs_supervisor):
-    def start(code, revision=REVISION):
+    def start(code):
         program = Program((sys.executable, "-ISuc", code), {})
         machine = host.create_machine_for(program, ServerMachine)
-        machine.rules = find_rules(revision)
         machine.join_network(pack_host(1))
         machine.add_program(program, None)
         machine.start(0)
@@ -30,21 +28,20 @@ def start(needs_supervisor):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("revision", "counts"), [(4, [200]), (REVISION, range(2, 100))])
-def test_most_writes_of_a_burst_are_joined(start, revision, counts):
+def test_most_writes_of_a_burst_are_joined(start):
     code = """
 import _socket
 peer = _socket.socket(); peer.connect(("127.77.0.2", 80))
 for number in range(200): peer.send(bytes([number]))
 peer.recv(1)
 """
-    machine = start(code, revision)
+    machine = start(code)
     [(_, own, peer, _)] = decode_segments(machine.run(0, SECOND).output[0].data)
     turn = machine.run(SECOND, 2 * SECOND, Segment(Kind.ACCEPT, peer, own).encode())
     segments = decode_segments(b"".join(chunk.data for chunk in turn.output))
     assert {segment[:3] for segment in segments} == {(Kind.DATA, own, peer)}
     assert b"".join(segment.data for segment in segments) == bytes(range(200))
-    assert len(segments) in counts
+    assert 2 <= len(segments) < 100
 
 
 @pytest.mark.slow

@@ -233,12 +233,10 @@ def test_late_replies_reach_a_restarted_node_on_request(late_replies: bool, fate
     assert [(one.kind, one.fate) for one in run.messages if one.is_late_reply] == [("ask_ok", fate)]
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize(("revision", "has_started"), [(1, False), (2, True)])
-def test_a_kill_frees_the_clients_that_wait_for_the_node(revision: int, has_started: bool) -> None:
+def test_a_kill_frees_the_clients_that_wait_for_the_node() -> None:
     steps = CallStep(0, "n0", 0), FaultStep(10 * MS, "kill", MS, ("n0",)), CallStep(500 * MS, "n0", 1)
-    run = FakeHost(AsksOnce).run(*steps, concurrency=1, revision=revision)
-    assert ("skipped" not in run.step_descriptions[2]) == has_started
+    run = FakeHost(AsksOnce).run(*steps, concurrency=1)
+    assert "skipped" not in run.step_descriptions[2]
     assert set(run.outcomes["echo"]) >= {"unknown"}
 
 

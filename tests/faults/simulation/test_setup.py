@@ -37,10 +37,9 @@ def create_handshake(request: str) -> type[Gossip]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("revision", "fate"), [(1, "down"), (2, "delivered")])
-def test_a_message_waits_for_the_first_start(revision: int, fate: str) -> None:
-    run = FakeHost(Gossip).run(workload="broadcast", latency=0, settle=0, revision=revision)
-    assert between(run, "n0", "n2")[0].fate == fate
+def test_a_message_waits_for_the_first_start() -> None:
+    run = FakeHost(Gossip).run(workload="broadcast", latency=0, settle=0)
+    assert between(run, "n0", "n2")[0].fate == "delivered"
 
 
 def test_topology_follows_every_init_and_does_not_hold_up_peers() -> None:

@@ -195,7 +195,7 @@ def interrupt_when(condition: Callable[[Any], bool], error: BaseException) -> Ca
 def test_pass_has_an_account() -> None:
     result = run(Gossip, faults=["power"], runs=3).check()
     assert (result.sentence(), result.repeated, result.differing) == ("no violation in 3 runs", 1, ())
-    for text in ("switch only at system calls", "renames durable", "3 runs, ", "longest power"):
+    for text in ("switch only at system calls", "durable in order", "3 runs, ", "longest power"):
         assert text in str(result)
     for text in ("power fault", "read calls", "the replicas caught up"):
         assert text not in str(result)
@@ -315,13 +315,37 @@ def test_fault_that_never_struck_is_not_needed() -> None:
 
 
 @pytest.mark.slow
-def test_restated_call_is_explained_and_an_older_plan_keeps_its_rules() -> None:
-    result = simulate("lin-kv", [sys.executable, "DeniesKeys"], nodes=1, runs=1, shrink=0, into="saved")
+def test_restated_call_is_explained() -> None:
+    result = simulate("lin-kv", [sys.executable, "DeniesKeys"], nodes=1, runs=1, shrink=0)
     assert re.search(r'read of c\d+ stands for {"type": "cas".* the key does not exist', str(result))
-    stored = json.loads(Path("saved/plan.json").read_bytes())
-    del stored["settings"]["revision"], stored["settings"]["concurrency"]
-    Path("saved/plan.json").write_text(json.dumps(stored), "utf-8")
-    assert "no longer fails" in dscheck("replay", "saved").stdout
+
+
+def replay_changed(program: str, **fields: object) -> tuple[int, str]:
+    """Save a failure, change these fields of its plan, and replay that with a program."""
+    simulate("lin-kv", [sys.executable, "DeniesKeys"], nodes=1, runs=1, shrink=0, into="saved")
+    file = Path("saved/plan.json")
+    file.write_text(json.dumps(json.loads(file.read_bytes()) | fields), "utf-8")
+    done = dscheck("replay", "saved", "--", sys.executable, program)
+    return done.exit_code, " ".join(done.stdout.split())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("anomalies", [["not linearizable"], ["broken line"]], ids=["same", "renamed"])
+def test_failure_of_another_release_recurs_without_a_comparison(anomalies: list[str]) -> None:
+    exit_code, text = replay_changed("DeniesKeys", dscheck="0.3.0", digest="other", anomalies=anomalies)
+    assert exit_code == 1
+    assert "is not linearizable; dscheck 0.3.0 saved it, and may have run it differently" in text
+    assert ("dscheck 0.3.0 reported broken line" in text) == (anomalies == ["broken line"])
+    assert not re.search("differs|new failure", text)
+
+
+@pytest.mark.slow
+def test_failure_of_another_release_that_does_not_recur_shows_no_fix() -> None:
+    exit_code, text = replay_changed("Store", dscheck="0.3.0")
+    assert exit_code == Verdict.UNDECIDED.exit_code
+    assert "does not fail; dscheck 0.3.0 saved it" in text
+    assert "so this shows no fix" in text
+    assert not re.search("differs|no longer", text)
 
 
 def test_file_that_cannot_be_written_is_named(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,7 +9,7 @@ from functools import cache
 import pytest
 
 from faults.recording.available import require_network
-from faults.simulation.two_hosts import CONNECTED, Line, read_scenarios, run_for_real, run_simulated
+from faults.simulation.two_hosts import Line, read_scenarios, run_for_real, run_simulated
 
 pytestmark = pytest.mark.slow
 
@@ -36,9 +36,3 @@ def test_linux_has_the_recorded_results(name: str) -> None:
 )
 def test_simulation_has_the_recorded_results(seed: int, name: str) -> None:
     assert simulate_all(seed)[name] == SCENARIOS[name]
-
-
-@pytest.mark.usefixtures("needs_supervisor")
-def test_power_loss_ends_connections_in_plans_of_earlier_revisions() -> None:
-    lines = [Line(action, "") for action in (*CONNECTED, "power b", "a: s.recv(9)")]
-    assert run_simulated({"power": lines}, revision=3)["power"][-1].result == "b''"

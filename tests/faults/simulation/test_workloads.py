@@ -94,12 +94,6 @@ def test_well_formed_reply_is_a_wrong_result_of_the_history(
     assert not history.metadata.node_failures
 
 
-def test_wrong_result_in_a_plan_of_revision_1_ends_the_run_as_it_did() -> None:
-    run = run_server("g-counter", override("g-counter", "read", value=-1), revision=1)
-    assert run.failure.kind == "broken line"
-    assert run.outcomes["read"] == {"ok": 0, "failed": 0, "unknown": 1}
-
-
 def test_no_request_follows_a_wrong_result() -> None:
     session = NodeSession("n0", lambda _: Reply("n0", {"type": "take_ok"}))
     session.request({"type": "take"})

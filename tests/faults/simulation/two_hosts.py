@@ -16,7 +16,6 @@ from typing import Any, NamedTuple
 
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND
-from dscheck.harness.revisions import REVISION
 from dscheck.recording.runtime import Runtime
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.machines.program import Program
@@ -262,13 +261,11 @@ def run_for_real(lines: list[Line]) -> list[Line]:
         return list(RealHosts(stack).run(lines, port=1000))
 
 
-def run_simulated(
-    scenarios: dict[str, list[Line]], seed: int = 0, revision: int = REVISION
-) -> dict[str, list[Line]]:
+def run_simulated(scenarios: dict[str, list[Line]], seed: int = 0) -> dict[str, list[Line]]:
     """Run the scenarios one after another, since the start of a program is the main cost."""
     results: dict[str, list[Line]] = {}
     events = EventQueue(is_virtual=True, deadline=None)
-    settings = Settings(nodes=2, max_messages=10**6, max_output=10**9, revision=revision)
+    settings = Settings(nodes=2, max_messages=10**6, max_output=10**9)
     tasks = Tasks(events, Runtime(), Refusals("two hosts"))
 
     def run() -> None:

@@ -83,9 +83,6 @@ impl Supervisor {
 
     /// Handles a write to another machine. Returns None for any other write.
     pub(super) fn send(&mut self, call: &Call, socket: &Duplicate) -> Option<Action> {
-        if !self.rules.has_tcp_states {
-            return self.send_without_buffer(call, socket);
-        }
         self.network.as_ref()?;
         let peer = read_remote_peer(socket)?;
         if read_flags(call) & libc::MSG_OOB != 0 {
@@ -105,15 +102,14 @@ impl Supervisor {
     pub(super) fn send_bytes(&mut self, socket: &Duplicate, peer: Name, data: &[u8]) -> io::Result<usize> {
         let network = self.get_network();
         // An empty write fails if the socket was shut down, or its connection is over.
-        let connection =
-            network.connections.get_mut(&peer).filter(|_| names::send(socket, &[], None).is_ok());
+        let connection = network.connections.get_mut(&peer).filter(|_| names::send(socket, &[]).is_ok());
         let Some(connection) = connection else {
             let errno = self.take_error(socket);
             return Err(io::Error::from_raw_os_error(if errno == 0 { libc::EPIPE } else { errno }));
         };
         let count = connection.send(socket, data, &mut network.output);
         self.capture_segments();
-        if self.rules.saves_stops && count > 0 && !self.schedule.random.one_in(SEPARATE_ONE_IN) {
+        if count > 0 && !self.schedule.random.one_in(SEPARATE_ONE_IN) {
             self.streams.join_last_writes();
         }
         if count > 0 || data.is_empty() { Ok(count) } else { Err(io::ErrorKind::WouldBlock.into()) }
@@ -136,7 +132,6 @@ impl Supervisor {
     pub(super) fn take_error(&mut self, socket: &Duplicate) -> i32 {
         match names::read_option(socket, libc::SO_ERROR) {
             0 => 0,
-            _ if !self.rules.has_tcp_states => libc::ECONNREFUSED,
             errno => {
                 let network = self.get_network();
                 let failure = socket.read_peer().and_then(|peer| network.failures.remove(&peer));
@@ -161,7 +156,7 @@ impl Supervisor {
             shutdown => matches!(second as i32, libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR),
             _ => false,
         };
-        if !(may_differ && self.rules.has_tcp_states) {
+        if !may_differ {
             return None;
         }
         let file = self.threads[call.thread].duplicate(descriptor).ok()?;

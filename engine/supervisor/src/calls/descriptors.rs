@@ -12,12 +12,10 @@ use libc::{POLLIN, POLLOUT, POLLPRI};
 use syscalls::Sysno;
 
 use super::time::{TIMESPEC, TIMEVAL, read_time, split_time};
-use super::transfers::may_block;
 use super::udp::is_internet_socket;
 use super::{Action, MAX_TRANSFER};
 use crate::clock::{MILLISECOND, NEVER, Time};
 use crate::duplicates::Duplicate;
-use crate::streams::write_what_fits;
 use crate::thread::{Call, Event};
 use crate::{Supervisor, os};
 
@@ -40,11 +38,8 @@ impl Supervisor {
             let sizes = buffers.map(|(address, size)| self.write_entropy(call.thread, address, size));
             return Ok(Action::Return(sizes.sum()));
         }
-        if self.rules.hides_host && metadata.is_file() {
+        if metadata.is_file() {
             self.prepare_read(call.thread, &file, &metadata);
-        }
-        if !self.rules.has_linux_calls {
-            return Ok(self.wait_until_ready(call, file, POLLIN));
         }
         if metadata.is_file() || self.has_signal_to_read(call, &file) {
             return Ok(Action::Execute);
@@ -71,7 +66,7 @@ impl Supervisor {
                 .network
                 .as_ref()
                 .is_some_and(|network| network.sockets.get_by_inode(metadata.ino()).is_none());
-            if may_be_udp && self.rules.has_linux_calls && is_internet_socket(&file) {
+            if may_be_udp && is_internet_socket(&file) {
                 return Ok(self.send_datagram(call, &file));
             }
             if let Some(action) = self.send(call, &file) {
@@ -82,17 +77,7 @@ impl Supervisor {
         if metadata.is_file() {
             return self.modify_file(call);
         }
-        if self.rules.has_linux_calls {
-            return self.write_in_parts(call, file);
-        }
-        // A large write could block although the pipe has some space, so the supervisor makes it in parts.
-        if metadata.file_type().is_fifo() && os::is_blocking(&file) && !is_send {
-            let data = read_buffers(call);
-            if data.len() > libc::PIPE_BUF {
-                return Ok(continue_write(file, data, 0));
-            }
-        }
-        Ok(self.wait_until_ready(call, file, POLLOUT))
+        self.write_in_parts(call, file)
     }
 
     pub(super) fn capture(&mut self, stream: &Metadata, data: Vec<u8>) {
@@ -100,23 +85,12 @@ impl Supervisor {
         self.has_data_at_risk |= self.streams.is_output(stream) && self.disk.has_unsynced_change();
     }
 
-    /// Handles `sendfile` and its relatives under the rules before `has_linux_calls`.
-    pub(super) fn transfer(&mut self, call: &Call) -> Action {
-        let is_regular = |index| self.inspect(call, index).is_some_and(|(_, metadata)| metadata.is_file());
-        if call.number == Sysno::sendfile && is_regular(0) && is_regular(1) {
-            self.note_copy(call, call.arguments[0]);
-            Action::Execute
-        } else {
-            Action::Fail(libc::EINVAL)
-        }
-    }
-
     pub(super) fn poll(&mut self, call: &Call) -> Action {
         if self.has_signal_for_signalfd(call) {
             self.count_poll(call.thread);
             return Action::Execute;
         }
-        if self.rules.has_linux_calls && has_invalid_count(call) {
+        if has_invalid_count(call) {
             return Action::Execute;
         }
         let mut files = Vec::new();
@@ -132,8 +106,7 @@ impl Supervisor {
             }
         }
         let timeout = read_timeout(call);
-        let is_late =
-            self.rules.saves_stops && call.number == Sysno::epoll_pwait && timeout >= MIN_LATE_TIMEOUT;
+        let is_late = self.saves_stops() && call.number == Sysno::epoll_pwait && timeout >= MIN_LATE_TIMEOUT;
         let slack = if is_late { MILLISECOND } else { 0 };
         Action::Wait(Event::Descriptors(files), self.clock.after(timeout.saturating_add(slack)))
     }
@@ -152,10 +125,7 @@ impl Supervisor {
             Action::Execute
         } else if !self.is_isolated {
             self.allow_unsimulated(call.number.name());
-            if self.rules.has_linux_calls {
-                return self.deny("internet sockets, since the node has no namespaces", libc::EAFNOSUPPORT);
-            }
-            Action::Fail(libc::EAFNOSUPPORT)
+            self.deny("internet sockets, since the node has no namespaces", libc::EAFNOSUPPORT)
         } else if call.number == Sysno::socket {
             Action::Execute
         } else {
@@ -201,31 +171,6 @@ impl Supervisor {
         let unit = if call.number == Sysno::select { TIMEVAL } else { TIMESPEC };
         call.thread.write_words(call.arguments[4], &split_time((deadline - self.clock.now()).max(0), unit));
         Ok(Action::Done)
-    }
-
-    /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits. This is
-    /// for the rules before `has_linux_calls`, like `continue_write`.
-    fn wait_until_ready(&mut self, call: &Call, file: Duplicate, events: i16) -> Action {
-        if os::is_ready(&file, events) {
-            Action::Execute
-        } else if may_block(call, &file) {
-            let option = if events == POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
-            let timeout = os::read_socket_timeout(&file, option).unwrap_or(NEVER);
-            Action::Wait(Event::Descriptors(vec![(file, events)]), self.clock.after(timeout))
-        } else {
-            self.count_poll(call.thread);
-            Action::Execute
-        }
-    }
-}
-
-/// Writes more of a large blocking write on behalf of the thread. The first `written` bytes of `data` are in
-/// the pipe already. If the rest does not fit, the thread waits for space, and this is called again.
-pub(super) fn continue_write(file: Duplicate, data: Vec<u8>, written: usize) -> Action {
-    match write_what_fits(&file, &data[written..]) {
-        Ok(count) if written + count == data.len() => Action::Return(data.len() as i64),
-        Ok(count) => Action::Wait(Event::Space { file, data, written: written + count }, NEVER),
-        Err(_) => Action::Execute, // the reader is gone, and the kernel sends SIGPIPE
     }
 }
 

@@ -9,8 +9,7 @@
 //! ```
 //!
 //! In doubt, a change counts as irreversible, which makes the whole journal durable. So the simulation may miss
-//! a bug, but does not invent one. Without the rule `limits_syncs`, that applies to every deletion, and to all
-//! renames but plain ones.
+//! a bug, but does not invent one.
 
 use std::fs::Metadata;
 use std::io;
@@ -42,7 +41,7 @@ impl Name {
     ///
     /// If the program's path goes through /proc/self, it means another file to the supervisor than to the
     /// program. So callers check that the call really had its effect at the returned path. `Tracee::locate`
-    /// translates such paths, but would thereby change what a power loss undoes in saved plans.
+    /// translates such paths.
     pub fn read(self, call: &Call) -> PathBuf {
         let folder = match self.folder as i32 {
             libc::AT_FDCWD => format!("/proc/{}/cwd", call.thread.0),
@@ -100,10 +99,8 @@ impl Supervisor {
         let is_folder = matches!(call.number, Sysno::mkdir | Sysno::mkdirat);
         let result = if is_folder { self.execute_with_path(call, name)? } else { self.execute(call)? };
         if result >= 0 {
-            match path.filter(|path| exists(path)) {
-                Some(path) => self.disk.record(Change::Creation(path)),
-                None if self.rules.limits_syncs => {}
-                None => self.disk.record_irreversible(),
+            if let Some(path) = path.filter(|path| exists(path)) {
+                self.disk.record(Change::Creation(path));
             }
             if !is_folder {
                 self.note_rename();
@@ -128,11 +125,7 @@ impl Supervisor {
         if self.execute(call)? >= 0 {
             // The old name stays if the call exchanged two files, or if both names were of one file.
             let has_moved = from.is_some_and(|path| !exists(&path));
-            self.record_effect(if has_moved || self.rules.limits_syncs {
-                effect
-            } else {
-                Effect::Irreversible
-            });
+            self.record_effect(effect);
             self.forget_if_deleted(replaced.filter(|_| has_moved));
             self.note_rename();
             self.report_change(call, &paths);
@@ -144,22 +137,20 @@ impl Supervisor {
     fn prepare_rename(&mut self, from: Option<PathBuf>, to: Option<PathBuf>, is_exchange: bool) -> Effect {
         let (from, to) = match (from, to) {
             (Some(from), Some(to)) => (from, to),
-            (None, None) if self.rules.limits_syncs => return Effect::None,
+            (None, None) => return Effect::None,
             _ => return Effect::Irreversible,
         };
         let Ok(moved) = from.symlink_metadata() else { return Effect::Irreversible };
-        let mut replaced = to.symlink_metadata().ok();
-        if self.rules.limits_syncs {
-            if replaced.as_ref().is_some_and(|replaced| identify(replaced) == identify(&moved)) {
-                return Effect::None;
-            }
-            if is_exchange {
-                return Effect::Change(Change::Exchange(from, to));
-            }
-            replaced = replaced.filter(|replaced| !is_special(replaced));
-            if is_special(&moved) {
-                return if replaced.is_some() { Effect::Irreversible } else { Effect::None };
-            }
+        let replaced = to.symlink_metadata().ok();
+        if replaced.as_ref().is_some_and(|replaced| identify(replaced) == identify(&moved)) {
+            return Effect::None;
+        }
+        if is_exchange {
+            return Effect::Change(Change::Exchange(from, to));
+        }
+        let replaced = replaced.filter(|replaced| !is_special(replaced));
+        if is_special(&moved) {
+            return if replaced.is_some() { Effect::Irreversible } else { Effect::None };
         }
         match replaced.map(|metadata| self.disk.save_removed(&to, &metadata)) {
             Some(None) => Effect::Irreversible,
@@ -186,9 +177,6 @@ impl Supervisor {
     }
 
     fn prepare_deletion(&mut self, call: &Call, name: Name) -> Effect {
-        if !self.rules.limits_syncs {
-            return Effect::Irreversible;
-        }
         let Some(path) = self.locate(call, name) else { return Effect::None };
         let Some(metadata) = path.symlink_metadata().ok().filter(|found| !is_special(found)) else {
             return Effect::None;
@@ -217,12 +205,8 @@ impl Supervisor {
 
     /// Returns the absolute path of a name; `None` if it is not on the disk.
     fn locate(&self, call: &Call, name: Name) -> Option<PathBuf> {
-        let path = if self.rules.limits_syncs {
-            resolve_folders(&call.thread.locate(name.folder as i32, &call.thread.read_path(name.address)))
-        } else {
-            name.resolve(call)
-        };
-        path.filter(|path| self.disk.follows(path))
+        let path = call.thread.locate(name.folder as i32, &call.thread.read_path(name.address));
+        resolve_folders(&path).filter(|path| self.disk.follows(path))
     }
 
     /// Returns the paths for `report_change`. They are read before the call, which may remove a part of them.

@@ -18,7 +18,7 @@ use crate::{Supervisor, os};
 
 impl Supervisor {
     pub(super) fn reports_changes(&self) -> bool {
-        self.rules.reports_file_changes && self.network.is_some()
+        self.network.is_some()
     }
 
     /// Reports a call that has changed these absolute paths, unless all of them are outside the disk.

@@ -95,47 +95,32 @@ impl Supervisor {
     }
 
     /// Notes bytes that a call sends to the disk without flushing the disk's cache, as a direct write does.
-    ///
-    /// Without the rule `limits_syncs`, they count as synced, and the report says so.
     pub(super) fn sync_without_flush(
         &mut self,
         call: &Call,
         file: &File,
         bytes: Range<u64>,
-        result: i64,
     ) -> io::Result<Action> {
-        if self.rules.limits_syncs {
-            if self.disk.note_cached(&os::link_to(file), &file.metadata()?, bytes).is_err() {
-                self.allow_unmodelled_sync(call);
-            }
-            return Ok(Action::Done);
+        if self.disk.note_cached(&os::link_to(file), &file.metadata()?, bytes).is_err() {
+            self.allow_unmodelled_sync(call);
         }
-        let sync = self.disk.begin_sync(&[(os::link_to(file), bytes)], SyncKind::Data);
-        let reason = match call.number {
-            Sysno::sync_file_range => "sync_file_range counts as a sync",
-            _ => "a write with O_DIRECT counts as synced",
-        };
-        self.disk.note_unflushed(&file.metadata()?, reason);
-        Ok(self.wait_for_sync(call, sync, result))
+        Ok(Action::Done)
     }
 
     /// Handles `sync_file_range`. If it waits for no write, it guarantees nothing. PostgreSQL only starts
     /// writes with it, and RocksDB calls it without flags to see whether it exists.
     pub(super) fn sync_range(&mut self, call: &Call) -> io::Result<Action> {
         let [descriptor, offset, length, flags, ..] = call.arguments;
-        if flags as u32 == libc::SYNC_FILE_RANGE_WRITE && self.rules.journals_names {
+        if flags as u32 == libc::SYNC_FILE_RANGE_WRITE {
             return Ok(Action::Execute);
         }
-        if !self.rules.syncs_ranges {
-            return Ok(self.allow_unmodelled_sync(call));
-        }
-        let writes = flags as u32 & libc::SYNC_FILE_RANGE_WRITE != 0 || !self.rules.limits_syncs;
-        if self.execute(call)? < 0 || flags as u32 == 0 || !writes {
+        let writes = flags as u32 & libc::SYNC_FILE_RANGE_WRITE != 0;
+        if self.execute(call)? < 0 || !writes {
             return Ok(Action::Done);
         }
         let file = self.threads[call.thread].duplicate(descriptor)?;
         let end = if length == 0 { u64::MAX } else { offset + length };
-        self.sync_without_flush(call, &file, offset..end, 0)
+        self.sync_without_flush(call, &file, offset..end)
     }
 
     /// Begins a sync that the fault `disk-error` can hit, and that reports the files' earlier errors.
@@ -175,7 +160,7 @@ impl Supervisor {
 
     /// Sends a server's notice with the name of the file, or with that of a call that has none.
     fn report_sync(&mut self, call: &Call, kind: u8) {
-        if !self.rules.reports_syncs || self.network.is_none() {
+        if self.network.is_none() {
             return;
         }
         let link = format!("/proc/{}/fd/{}", call.thread.0, call.arguments[0]);
@@ -195,9 +180,6 @@ impl Supervisor {
                 return None;
             }
             let bytes = offset + (address.max(start) - start)..offset + ((address + length).min(end) - start);
-            if !self.rules.syncs_ranges {
-                return Some((inode, ALL_BYTES));
-            }
             (permissions.ends_with('s') && length > 0).then_some((inode, bytes))
         };
         let mappings: Vec<_> = call.thread.read_proc("maps").lines().filter_map(parse).collect();

@@ -20,14 +20,8 @@ use crate::disk::SyncKind;
 use crate::thread::Call;
 use crate::{Supervisor, os};
 
-/// The flags with which a write waits for the disk. `O_SYNC` includes the bit `O_DSYNC`.
-pub(super) const SYNCHRONOUS: i32 = libc::O_DSYNC | libc::O_DIRECT;
-/// The same for `pwritev2`.
-const SYNCHRONOUS_WRITE: i32 = libc::RWF_DSYNC | libc::RWF_SYNC;
 /// Smaller allocations are cheap, and larger ones must fail, since they exceed a node's disk.
 const SPARSE_ALLOCATIONS: Range<u64> = 1 << 20..1 << 30;
-pub(super) const BEFORE_RANGES: &str =
-    "in a plan of this revision, one synchronous descriptor syncs all writes";
 
 /// Returns the flags of an open file, with those that a `pwritev2` adds for its own write.
 fn read_write_flags(call: &Call, file: &File) -> i32 {
@@ -60,13 +54,7 @@ impl Supervisor {
         let Ok(file) = self.threads[call.thread].duplicate(call.arguments[0]) else {
             return Ok(Action::Execute);
         };
-        let mut flags = read_write_flags(call, &file);
-        if !self.rules.syncs_ranges {
-            if call.number == Sysno::pwritev2 && call.arguments[5] as i32 & SYNCHRONOUS_WRITE != 0 {
-                self.disk.set_write_through(&file.metadata()?, BEFORE_RANGES);
-            }
-            flags = 0;
-        }
+        let flags = read_write_flags(call, &file);
         if let Some(errno) = self.find_write_error(call, &file, flags)? {
             return Ok(Action::Fail(errno));
         }
@@ -110,7 +98,7 @@ impl Supervisor {
             self.disk.note_new_layout(&path, &metadata);
         }
         // Linux syncs a `fallocate` through a synchronous descriptor, but no truncation.
-        if flags & libc::O_DSYNC != 0 && !(is_truncation && self.rules.limits_syncs) {
+        if flags & libc::O_DSYNC != 0 && !is_truncation {
             self.disk.record_irreversible();
         }
         Ok(())
@@ -120,8 +108,7 @@ impl Supervisor {
     fn execute_change(&mut self, call: &Call) -> io::Result<i64> {
         let [_, mode, offset, size, ..] = call.arguments;
         let allocates = call.number == Sysno::fallocate && mode as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0;
-        if !(self.rules.saves_stops && allocates && SPARSE_ALLOCATIONS.contains(&size) && offset as i64 >= 0)
-        {
+        if !(self.saves_stops() && allocates && SPARSE_ALLOCATIONS.contains(&size) && offset as i64 >= 0) {
             return self.execute(call);
         }
         self.execute_instead(call, &call.with_argument(2, offset + size - 1).with_argument(3, 1))
@@ -168,12 +155,8 @@ impl Supervisor {
                 Ok(self.sync_write(call, file, bytes, kind))
             }
             Some(bytes) if flags & libc::O_DIRECT != 0 && count > 0 => {
-                if self.rules.limits_syncs {
-                    self.disk.note_write(&metadata, Some(&bytes), now);
-                } else {
-                    self.disk.note_synchronous_write(&metadata, &bytes, now);
-                }
-                self.sync_without_flush(call, file, bytes, count as i64)
+                self.disk.note_write(&metadata, Some(&bytes), now);
+                self.sync_without_flush(call, file, bytes)
             }
             bytes => {
                 self.disk.note_write(&metadata, bytes.as_ref(), now);
@@ -188,8 +171,7 @@ impl Supervisor {
         let Ok(file) = self.threads[call.thread].duplicate(descriptor) else { return };
         let Ok(metadata) = file.metadata() else { return };
         self.disk.note_write(&metadata, None, self.clock.now());
-        let synchronous = if self.rules.limits_syncs { libc::O_DSYNC } else { SYNCHRONOUS };
-        if self.rules.syncs_ranges && read_write_flags(call, &file) & synchronous != 0 {
+        if read_write_flags(call, &file) & libc::O_DSYNC != 0 {
             self.disk.set_write_through(&metadata, "a copy through a synchronous descriptor is not followed");
         }
     }

@@ -12,13 +12,11 @@ use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
 
 use syscalls::Sysno;
 
 use super::Action;
 use super::file_names::Name;
-use super::file_writes::{BEFORE_RANGES, SYNCHRONOUS};
 use super::time::{TIMESPEC, split_time};
 use crate::clock::MILLISECOND;
 use crate::disk::identify;
@@ -84,9 +82,6 @@ impl Supervisor {
             self.note_outside_file(&path);
         }
         self.disk.note_descriptor(&metadata, (self.threads[call.thread].process.0, descriptor as i32));
-        if flags & SYNCHRONOUS != 0 && !self.rules.syncs_ranges {
-            self.disk.set_write_through(&metadata, BEFORE_RANGES);
-        }
         if metadata.is_file() && metadata.len() == 0 {
             self.note_change(&file); // it is new or truncated
         }
@@ -95,7 +90,7 @@ impl Supervisor {
 
     /// Such a descriptor matters only after a failed sync, which it need not report.
     fn open_for_reading(&mut self, call: &Call) -> io::Result<Action> {
-        if !(self.rules.limits_syncs && self.disk.has_sync_errors()) {
+        if !self.disk.has_sync_errors() {
             return Ok(Action::Execute);
         }
         let descriptor = self.execute(call)?;
@@ -146,7 +141,7 @@ impl Supervisor {
 
     /// Reports a call that sets a file's length. If that stays as it was, the journal gets no entry.
     pub(super) fn note_length(&mut self, path: &Path, metadata: &Metadata, old_length: u64) {
-        if metadata.len() != old_length || !self.rules.limits_syncs {
+        if metadata.len() != old_length {
             self.disk.note_resize(path, metadata);
         }
     }
@@ -156,7 +151,7 @@ impl Supervisor {
         let Ok(path) = fs::read_link(os::link_to(file)) else { return };
         let is_named = old.nlink() > 0 && (old.is_file() || old.is_dir()) && path.exists();
         let has_changed = file.metadata().is_ok_and(|new| new.mode() != old.mode());
-        if self.rules.limits_syncs && is_named && has_changed && self.disk.follows(&path) {
+        if is_named && has_changed && self.disk.follows(&path) {
             self.disk.record_mode(path, old);
         }
     }
@@ -171,17 +166,7 @@ impl Supervisor {
     /// Notes a change of a file's content, and gives the file the virtual time as its modification time.
     pub(super) fn note_change(&mut self, file: &File) {
         self.note_crash_point();
-        if self.rules.hides_host {
-            self.inodes.refresh(file, self.read_timestamp());
-            return;
-        }
-        // With the kernel's real time, a new file would look years old to the program. An isolated node can
-        // write only files of its own. Any other node may write the user's files, whose times must stay real.
-        if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {
-            _ = file.set_modified(
-                UNIX_EPOCH + Duration::from_nanos(self.clock.read(libc::CLOCK_REALTIME) as u64),
-            );
-        }
+        self.inodes.refresh(file, self.read_timestamp());
     }
 
     /// Handles `utimensat`, in which a null pointer means the current time.

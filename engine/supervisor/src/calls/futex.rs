@@ -38,9 +38,7 @@ impl Supervisor {
         // address. They cannot be found by address, so they are woken if their word has changed.
         if flags as i32 & libc::FUTEX_PRIVATE_FLAG == 0 {
             self.wake_changed_futexes();
-            if self.rules.has_linux_calls {
-                self.wake_other_processes(call, address);
-            }
+            self.wake_other_processes(call, address);
         }
         Ok(Action::Return(woken))
     }

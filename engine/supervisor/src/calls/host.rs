@@ -40,9 +40,6 @@ impl Supervisor {
 
     /// Lets `lose_data` change the files as a power loss does, without any effect on their times.
     pub(crate) fn reboot<T>(&mut self, lose_data: impl FnOnce(&mut Supervisor) -> T) -> T {
-        if !self.rules.hides_host {
-            return lose_data(self);
-        }
         self.host.boot_id = None;
         self.inodes.refresh_all(self.read_timestamp());
         let result = lose_data(self);
@@ -58,9 +55,7 @@ impl Supervisor {
         {
             return Ok(action);
         }
-        if self.rules.fixes_host_files
-            && let Some(action) = self.use_host_file(call)?
-        {
+        if let Some(action) = self.use_host_file(call)? {
             return Ok(action);
         }
         match call.number {
@@ -92,7 +87,7 @@ impl Supervisor {
         bytes.len() as i64
     }
 
-    /// Answers `sched_getaffinity`, `getcpu` and `sysinfo`. `sched_setaffinity` succeeds without an effect.
+    /// Answers `sched_getaffinity`, `getcpu` and `sysinfo`.
     pub(super) fn describe_host(&self, call: &Call) -> Action {
         let [first, second, third, ..] = call.arguments;
         match call.number {

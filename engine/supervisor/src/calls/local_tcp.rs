@@ -52,7 +52,7 @@ impl Supervisor {
         if socket.has_stopped_writing || is_remote(file) {
             return None;
         }
-        if !names::send(file, &[], None).is_err_and(is_refused) {
+        if !names::send(file, &[]).is_err_and(is_refused) {
             self.grow_buffer(file, size);
             return None;
         }

@@ -38,8 +38,6 @@
 //! tcp, udp, socket_options     their creation, addresses and options
 //! connections, reconnection    TCP to another machine
 //! local_tcp, refusals          TCP within the machine
-//! early_sockets                sockets for plans before the rule `has_linux_calls`
-//! early_connections            connections for plans before the rule `has_tcp_states`
 //! log                          a log of the calls, for debugging
 //! ```
 
@@ -49,8 +47,6 @@ mod copies;
 mod crash_test;
 mod descriptors;
 pub mod disk_errors;
-mod early_connections;
-mod early_sockets;
 mod fifos;
 mod file_names;
 mod file_notices;
@@ -118,8 +114,7 @@ impl Supervisor {
         }
         self.log_call(&call);
         self.release_for_call(&call)?;
-        let action =
-            if self.rules.hides_host { self.dispatch_hiding_host(&call)? } else { self.dispatch(&call)? };
+        let action = self.dispatch_hiding_host(&call)?;
         // The handlers leave a call to the kernel if they get no duplicate, as if its descriptor were invalid.
         if let Some(failure) = self.threads.get(id).and_then(|thread| thread.duplicator.failure.take()) {
             let cause = if failure.errno == libc::EPERM { ", which needs CAP_SYS_PTRACE" } else { "" };
@@ -142,13 +137,18 @@ impl Supervisor {
         {
             return Ok(action);
         }
-        if self.rules.has_linux_calls
-            && let Some(action) = self.dispatch_later_call(call)?
+        if self::time::has_invalid_time(call) {
+            return Ok(Action::Fail(libc::EINVAL));
+        }
+        if matches!(call.number, open | openat)
+            && self.has_named_pipe
+            && let Some(action) = self.open_fifo(call)?
         {
             return Ok(action);
         }
         Ok(match call.number {
             clock_gettime | gettimeofday | time => self.read_clock(call),
+            adjtimex | clock_adjtime => self.adjust_clock(call),
             getrusage | times => self.read_usage(call),
             nanosleep | clock_nanosleep => self.sleep(call),
             sched_yield => self.yield_thread(call),
@@ -161,8 +161,11 @@ impl Supervisor {
 
             read | readv | recvfrom | recvmsg | accept | accept4 => self.read(call)?,
             write | writev | pwritev2 | sendto | sendmsg => self.write(call)?,
-            sendfile | splice | tee | vmsplice => self.transfer(call),
+            sendmmsg => self.send_batch(call)?,
+            recvmmsg => self.receive_batch(call)?,
+            sendfile | splice | tee | vmsplice => self.copy(call)?,
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call),
+            connect if self.is_unix_socket(call) => self.connect_unix(call)?,
             socket | bind | connect => self.use_socket(call),
             ioctl => self.ioctl(call),
             close | close_range | dup2 | dup3 => self.close(call),
@@ -179,10 +182,14 @@ impl Supervisor {
             copy_file_range => self.copy_range(call)?,
             truncate => self.truncate(call)?,
             mkdir | mkdirat | link | linkat | symlink | symlinkat => self.add_name(call)?,
+            mknod | mknodat => self.create_node(call),
             rename | renameat | renameat2 => self.rename(call)?,
             unlink | unlinkat | rmdir => self.delete(call)?,
 
-            kill | tkill | tgkill | pidfd_send_signal => self.send_signal(call)?,
+            kill | tkill | tgkill | pidfd_send_signal | rt_sigqueueinfo | rt_tgsigqueueinfo => {
+                self.send_signal(call)?
+            }
+            signalfd | signalfd4 => self.create_signalfd(call),
             pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),
             wait4 | waitid => self.wait_for_child(call)?,
             exit => self.exit_thread(call.thread).map(|()| Action::Done)?,
@@ -190,37 +197,17 @@ impl Supervisor {
             getrandom => {
                 Action::Return(self.write_entropy(call.thread, call.arguments[0], call.arguments[1]))
             }
-            sched_getaffinity | sched_setaffinity | getcpu | sysinfo => self.describe_host(call),
+            sched_getaffinity | getcpu | sysinfo => self.describe_host(call),
+            sched_setaffinity => {
+                self.caveats.withheld.insert("pinning threads to cores".to_owned());
+                Action::Return(0)
+            }
+            sethostname | setdomainname => self.withhold("renaming the host", libc::EPERM),
             clock_settime | settimeofday => self.withhold("setting the clock", libc::EPERM),
             // Runtimes probe for these, and do without them.
             rseq | openat2 | futex_waitv | io_uring_setup => self.withhold(call.number.name(), libc::ENOSYS),
             _ => self.allow_unsimulated(call.number.name()),
         })
-    }
-
-    /// Handles the calls that were refused, or left to the kernel, before the rule `has_linux_calls`.
-    fn dispatch_later_call(&mut self, call: &Call) -> io::Result<Option<Action>> {
-        use Sysno::*;
-        if self::time::has_invalid_time(call) {
-            return Ok(Some(Action::Fail(libc::EINVAL)));
-        }
-        Ok(Some(match call.number {
-            sendfile | splice | tee | vmsplice => self.copy(call)?,
-            connect if self.is_unix_socket(call) => self.connect_unix(call)?,
-            sendmmsg => self.send_batch(call)?,
-            recvmmsg => self.receive_batch(call)?,
-            mknod | mknodat => self.create_node(call),
-            open | openat if self.has_named_pipe => return self.open_fifo(call),
-            signalfd | signalfd4 => self.create_signalfd(call),
-            rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call)?,
-            adjtimex | clock_adjtime => self.adjust_clock(call),
-            sched_setaffinity => {
-                self.caveats.withheld.insert("pinning threads to cores".to_owned());
-                return Ok(None);
-            }
-            sethostname | setdomainname => self.withhold("renaming the host", libc::EPERM),
-            _ => return Ok(None),
-        }))
     }
 
     fn apply(&mut self, call: Call, action: Action) -> io::Result<()> {
@@ -284,16 +271,15 @@ impl Supervisor {
             }
             Event::Transfer { .. } if has_expired => Action::Fail(libc::EAGAIN),
             Event::Writer { descriptor, .. } if is_interrupted => Action::Return(descriptor),
-            Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
             Event::Sync(sync) if has_expired => self.end_sync(&call, sync),
-            Event::Retry if is_interrupted && self.rules.has_linux_calls => self.interrupt_retry(&call)?,
+            Event::Retry if is_interrupted => self.interrupt_retry(&call)?,
             Event::Retry if has_expired || is_interrupted => Action::Done,
             // With a signal pending, the kernel returns at once, and knows whether to restart the call.
             Event::Descriptors(files) if is_ready || is_interrupted => {
                 // The thread may close its files next, and the duplicates would keep them open.
                 drop(files);
                 let is_select = matches!(call.number, Sysno::select | Sysno::pselect6);
-                if is_select && deadline != NEVER && self.rules.has_linux_calls {
+                if is_select && deadline != NEVER {
                     self.finish_select(&call, deadline)?
                 } else {
                     Action::Execute

@@ -85,7 +85,7 @@ impl Supervisor {
             return self.inodes.note_read(file, self.read_timestamp());
         }
         let path = self.host.replaced_files.get(&identify(metadata)).cloned();
-        if path.is_none() && self.rules.fixes_host_files {
+        if path.is_none() {
             self.threads[thread].host_file.get_or_insert_default(); // it begins a series, and needs no path
         }
         let path = path.filter(|_| os::seek(file, 0, libc::SEEK_CUR) == Some(0));
@@ -93,13 +93,4 @@ impl Supervisor {
             _ = file.set_len(0).and_then(|()| file.write_all_at(text.as_bytes(), 0));
         }
     }
-}
-
-/// Returns whether an `open` names a file that shows a process's use of time and memory. For a server without
-/// the rule `hides_host`, these do not exist. The count of slashes excludes /proc/stat.
-pub(super) fn is_usage_file(call: &Call) -> bool {
-    let path = call.thread.read_path(call.arguments[usize::from(call.number == Sysno::openat)]);
-    let path = path.to_string_lossy();
-    let has_name = ["/stat", "/statm", "/smaps"].iter().any(|name| path.ends_with(name));
-    has_name && path.starts_with("/proc/") && path.matches('/').count() > 2
 }

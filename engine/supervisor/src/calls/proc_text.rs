@@ -21,8 +21,6 @@ const CLOCK_TICK: Time = 10 * MILLISECOND;
 /// The memory that every process seems to use, unless its address space is smaller.
 const RESIDENT_KIB: i64 = 64 << 10;
 const PAGE_KIB: i64 = 4;
-/// The folders in which mounts come and go.
-const TRANSIENT_MOUNTS: [&str; 4] = ["/run", "/var/lib/containers", "/var/lib/docker", "/var/lib/kubelet"];
 /// The mounts that every isolated machine has: the folder, the type and the mode.
 const FIXED_MOUNTS: [(&str, &str, &str); 5] = [
     ("/", "rootfs", "ro"),
@@ -66,15 +64,11 @@ impl Supervisor {
                     "maps" | "smaps" | "smaps_rollup" => {
                         map_lines(&read()?, |line| self.rewrite_mapping(line))
                     }
-                    "mountinfo" | "mounts" if self.is_isolated && self.rules.fixes_host_files => {
+                    "mountinfo" | "mounts" if self.is_isolated => {
                         let real = fs::read(path.with_file_name("mountinfo")).ok()?;
                         let own = select_fixed_mounts(&String::from_utf8_lossy(&real));
                         if name == "mounts" { abridge_mounts(&own) } else { self.rewrite_mounts(&own) }
                     }
-                    "mountinfo" if self.is_isolated => {
-                        self.rewrite_mounts(&omit_transient_mounts(&read()?, 4))
-                    }
-                    "mounts" if self.is_isolated => omit_transient_mounts(&read()?, 1),
                     "schedstat" => format!("{} 0 0\n", self.clock.now()),
                     "io" | "sched" | "oom_score" => zero_counters(&read()?),
                     "numa_maps" => String::new(),
@@ -188,25 +182,6 @@ impl Supervisor {
             _ => line.to_owned(),
         })
     }
-}
-
-/// Leaves out the mounts that other programs of the host add and remove, such as those of containers.
-///
-/// `column` is the index of the mount point in each line. A mount is also left out if a later one hides it,
-/// as the node's /tmp hides all in the host's.
-fn omit_transient_mounts(text: &str, column: usize) -> String {
-    let points: Vec<&Path> =
-        text.lines().map(|line| Path::new(line.split(' ').nth(column).unwrap_or(""))).collect();
-    let is_kept = |index: &usize| {
-        let (point, later) = (points[*index], &points[index + 1..]);
-        let is_hidden = later.iter().any(|other| other.parent().is_some() && point.starts_with(other));
-        !is_hidden
-            && !TRANSIENT_MOUNTS
-                .iter()
-                .any(|folder| point.parent().is_some_and(|parent| parent.starts_with(folder)))
-    };
-    let lines: Vec<&str> = text.lines().collect();
-    (0..lines.len()).filter(is_kept).map(|index| format!("{}\n", lines[index])).collect()
 }
 
 fn map_lines(text: &str, mut rewrite: impl FnMut(&str) -> String) -> String {

@@ -25,7 +25,7 @@ impl Supervisor {
     /// The thread installs a further filter in place of its own call, which the caller must then finish.
     pub(super) fn trap_all_polls(&mut self, call: &Call) -> io::Result<()> {
         let process = self.threads[call.thread].process;
-        if !self.rules.saves_stops || std::mem::replace(&mut self.threads[process].traps_all_polls, true) {
+        if !self.saves_stops() || std::mem::replace(&mut self.threads[process].traps_all_polls, true) {
             return Ok(());
         }
         let (header, program) = (call.scratch_address(), filter::encode_trap(Sysno::epoll_pwait));

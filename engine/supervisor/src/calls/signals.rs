@@ -47,10 +47,9 @@ impl Supervisor {
         self.execute(call)?;
         match signal {
             libc::SIGKILL => self.reap_killed()?,
-            libc::SIGSTOP if self.rules.has_linux_calls => {
+            libc::SIGSTOP => {
                 self.caveats.denials.insert("stopping a process with SIGSTOP".to_owned());
             }
-            libc::SIGSTOP => _ = self.allow_unsimulated("kill with SIGSTOP"),
             _ if call.number == Sysno::kill => self.expect_signal_in_process(Tracee(first as i32)),
             _ => self.expect_signal(target),
         }
@@ -67,7 +66,7 @@ impl Supervisor {
 
     /// Notes a signal for the process of the thread `id`. Any other id, as of a group, may mean all threads.
     fn expect_signal_in_process(&mut self, id: Tracee) {
-        let process = self.threads.get(id).filter(|_| self.rules.saves_stops).map(|thread| thread.process);
+        let process = self.threads.get(id).filter(|_| self.saves_stops()).map(|thread| thread.process);
         for thread in self.threads.iter_mut().filter(|thread| process.is_none_or(|id| id == thread.process)) {
             (thread.may_have_signal, thread.may_have_unread_signal) = (true, true);
         }
@@ -86,7 +85,7 @@ impl Supervisor {
     pub(super) fn is_interrupted(&self, call: &Call) -> bool {
         let (own, mut shared) = read_interrupting(call);
         let process = self.threads[call.thread].process;
-        if shared != 0 && process != call.thread && self.rules.has_linux_calls {
+        if shared != 0 && process != call.thread {
             let main = self.threads.get(process).filter(|main| main.may_have_signal);
             shared &= !main.and_then(Thread::wait).map_or(0, |wait| read_interrupting(&wait.call).1);
         }
@@ -114,7 +113,7 @@ impl Supervisor {
         let mask = call.thread.read_words(call.arguments[1]).unwrap_or([0])[0] as u64;
         let process = self.threads[call.thread].process;
         for thread in self.threads.iter_mut() {
-            if thread.id == call.thread || (self.rules.has_linux_calls && thread.process == process) {
+            if thread.process == process {
                 thread.signalfd_mask |= mask;
             }
         }
@@ -144,9 +143,6 @@ impl Supervisor {
             return false;
         }
         let is_pending = || read_pending(&call.thread.read_proc("status")) & thread.signalfd_mask != 0;
-        if !self.rules.has_linux_calls {
-            return thread.may_have_signal && is_pending();
-        }
         thread.may_have_unread_signal = thread.may_have_unread_signal && is_pending();
         if !thread.may_have_unread_signal {
             return false;

@@ -9,7 +9,6 @@ use std::net::{SocketAddr, SocketAddrV4};
 use syscalls::Sysno;
 
 use super::Action;
-use super::proc_files::is_usage_file;
 use super::udp::is_internet_socket;
 use crate::Supervisor;
 use crate::network::Network;
@@ -20,22 +19,12 @@ impl Supervisor {
     pub(super) fn dispatch_for_server(&mut self, call: &Call) -> io::Result<Option<Action>> {
         use Sysno::*;
         Ok(Some(match call.number {
-            open | openat if !self.rules.hides_host && is_usage_file(call) => Action::Fail(libc::ENOENT),
-            signalfd | signalfd4 => self.create_signalfd(call),
             // Other machines would see the segment, and it would outlast the run.
             shmget if !self.is_isolated => {
                 self.deny("System V shared memory, since the node has no namespaces", libc::EPERM)
             }
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
             setuid | setgid | setreuid | setregid | setgroups => Action::Execute,
-            _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),
-            _ => return self.dispatch_early_call(call),
-        }))
-    }
-
-    fn dispatch_socket_call(&mut self, call: &Call) -> io::Result<Option<Action>> {
-        use Sysno::*;
-        Ok(Some(match call.number {
             socket if matches!(call.arguments[0] as i32, libc::AF_INET | libc::AF_INET6) => {
                 self.create_internet_socket(call)?
             }
@@ -78,9 +67,6 @@ impl Supervisor {
 
     /// Lets the kernel execute a call that no longer blocks, and corrects the address that it returns.
     pub(super) fn execute_for_server(&mut self, call: &Call) -> io::Result<()> {
-        if !self.rules.has_linux_calls {
-            return self.execute_early_call(call);
-        }
         let [_, second, _, _, fifth, sixth] = call.arguments;
         // Where a call that receives has the length of the sender's address. In a `msghdr`, that follows the
         // pointer to the address.

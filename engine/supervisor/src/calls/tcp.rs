@@ -152,7 +152,7 @@ impl Supervisor {
         socket.peer = Some(destination);
         if let Some(remote) = self.find_remote(destination) {
             let network = self.get_network();
-            let peer = network.name_peer(&file, remote)?;
+            let peer = network.name_peer(&file, remote);
             network.sockets.insert(&file, socket);
             return self.connect_to_peer(call, file, peer);
         }

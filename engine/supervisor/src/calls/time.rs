@@ -74,7 +74,7 @@ impl Supervisor {
     /// Reads a `timespec` like `read_time`, but returns `None` if the kernel would reject it.
     pub(super) fn read_valid_time(&self, call: &Call, address: u64) -> Option<Time> {
         match call.thread.read_words(address) {
-            Some(fields) if self.rules.has_linux_calls && is_invalid_time(fields, TIMESPEC) => None,
+            Some(fields) if is_invalid_time(fields, TIMESPEC) => None,
             fields => Some(fields.map_or(NEVER, |fields| join_time(fields, TIMESPEC))),
         }
     }
@@ -82,7 +82,7 @@ impl Supervisor {
     /// Advances the clock while no thread runs. If all of them wait, that takes no CPU time.
     pub(crate) fn pass_time(&mut self, until: Time) {
         let is_idle = self.threads.iter().all(|thread| !matches!(thread.state, State::Ready | State::AtCall));
-        if is_idle && self.rules.has_linux_calls {
+        if is_idle {
             self.clock.add_idle_time((until - self.clock.now()).max(0));
         }
         self.clock.advance_to(until);
@@ -166,12 +166,13 @@ impl Supervisor {
             _ => self.clock.time_of(first as i32, time),
         };
         let is_back_off = deadline < self.clock.after(TIMER_SLACK);
+        let saves_stops = self.saves_stops();
         let thread = &mut self.threads[call.thread];
-        thread.back_off_count += i64::from(is_back_off && self.rules.saves_stops);
+        thread.back_off_count += i64::from(is_back_off && saves_stops);
         let is_monitor = thread.is_monitor() && deadline <= self.clock.after(MAX_MONITOR_SLEEP);
         let slack = if is_monitor {
             self.draw_oversleep(MAX_MONITOR_OVERSLEEP)
-        } else if is_back_off && !self.rules.saves_stops {
+        } else if is_back_off && !saves_stops {
             self.draw_oversleep(MAX_OVERSLEEP)
         } else {
             TIMER_SLACK

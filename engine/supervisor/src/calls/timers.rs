@@ -156,8 +156,7 @@ impl Supervisor {
                 // Linux rounds to the nearest second, but not down to 0.
                 let rounded =
                     (time_left.saturating_add(SECOND as u64 / 2) / SECOND as u64).max(time_left.min(1));
-                let rounded_up = time_left.div_ceil(SECOND as u64);
-                Action::Return(if self.rules.has_linux_calls { rounded } else { rounded_up } as i64)
+                Action::Return(rounded as i64)
             }
         }
     }
@@ -170,7 +169,6 @@ impl Supervisor {
         };
         let Some(index) = self.find_timer(call, name) else {
             return match name {
-                _ if !self.rules.has_linux_calls => self.allow_unsimulated(call.number.name()),
                 Name::Descriptor(_) if self.threads[call.thread].duplicate(id).is_ok() => {
                     self.deny("setting a timerfd through a duplicate, or from another process", libc::EINVAL)
                 }

@@ -34,7 +34,7 @@ fn follows_wall_clock(wait: &Wait) -> bool {
 impl Supervisor {
     pub(crate) fn set_wall_offset(&mut self, offset: Time) {
         let (jump, now) = (self.clock.set_wall_offset(offset), self.clock.now());
-        if jump == 0 || !self.rules.has_linux_calls {
+        if jump == 0 {
             return;
         }
         for thread in self.threads.iter_mut() {
@@ -50,8 +50,7 @@ impl Supervisor {
 
     /// Returns whether a jump of the wall clock would change when the program has work again.
     pub(crate) fn awaits_wall_clock(&self) -> bool {
-        self.rules.has_linux_calls
-            && (self.threads.iter().filter_map(Thread::wait).any(follows_wall_clock)
-                || self.timers.iter().any(|timer| timer.follows_wall_clock()))
+        self.threads.iter().filter_map(Thread::wait).any(follows_wall_clock)
+            || self.timers.iter().any(|timer| timer.follows_wall_clock())
     }
 }

@@ -44,7 +44,7 @@ pub struct ErrorReport {
 impl Disk {
     /// Returns whether the file's writes and syncs can be made to fail.
     pub fn can_fail(&self, metadata: &Metadata) -> bool {
-        self.files.contains_key(&identify(metadata)) && !self.write_through.contains(&identify(metadata))
+        self.files.contains_key(&identify(metadata)) && !self.write_through.contains_key(&identify(metadata))
     }
 
     pub fn has_sync_errors(&self) -> bool {

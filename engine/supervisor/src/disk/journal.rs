@@ -21,8 +21,6 @@ use super::{ALL_BYTES, Disk, FileId, identify, name_file};
 
 /// Older changes are committed without a sync, as a real journal's are when it fills up.
 const MAX_LENGTH: usize = 10_000;
-/// The same limit without the rule `limits_syncs`.
-const EARLY_MAX_LENGTH: usize = 100;
 /// The most that the deleted and overwritten files of the journal may hold, since they are kept in memory.
 const MAX_REMOVED_BYTES: u64 = 256 << 20;
 const OVERFLOW: &str = "the disk model keeps only 10,000 unsynced changes, and 256 MiB of deleted files";
@@ -106,10 +104,6 @@ impl Disk {
     /// Saves what a name stands for, before it is deleted or overwritten. Returns `None` if that could not be
     /// restored.
     pub fn save_removed(&mut self, path: &Path, metadata: &Metadata) -> Option<Box<Removed>> {
-        let is_plain_file = metadata.is_file() && metadata.nlink() == 1;
-        if !(self.rules.limits_syncs || (self.rules.journals_names && is_plain_file)) {
-            return None;
-        }
         let kind = if metadata.is_dir() {
             RemovedKind::Folder
         } else if metadata.is_symlink() {
@@ -121,13 +115,13 @@ impl Disk {
     }
 
     fn save_file(&mut self, path: &Path, metadata: &Metadata) -> Option<SharedVersions> {
-        if self.rules.limits_syncs && count_bytes(metadata) > MAX_REMOVED_BYTES {
+        if count_bytes(metadata) > MAX_REMOVED_BYTES {
             self.note_overflow(path);
             return None;
         }
         self.track(path, metadata);
         let versions = self.files.get(&identify(metadata))?.clone();
-        if self.write_through.contains(&identify(metadata)) {
+        if self.write_through.contains_key(&identify(metadata)) {
             // All of a write-through file is durable, but its saved copy may be outdated.
             self.take_snapshot(path, Scope::Sync(ALL_BYTES)).ok()??.commit();
         } else if self.tested_folder.is_some() {
@@ -138,18 +132,10 @@ impl Disk {
 
     /// Adds a change that has just been made.
     pub fn record(&mut self, change: Change) {
-        if !self.rules.journals_names {
-            return self.commit_journal();
-        }
         self.last_sequence += 1;
-        if self.rules.limits_syncs {
-            self.note_dependencies(&change);
-        }
+        self.note_dependencies(&change);
         self.removed_bytes += change.count_removed_bytes();
         self.journal.push_back((self.last_sequence, change));
-        if !self.rules.limits_syncs {
-            return self.commit_oldest(self.journal.len().saturating_sub(EARLY_MAX_LENGTH));
-        }
         while self.journal.len() > MAX_LENGTH || self.removed_bytes > MAX_REMOVED_BYTES {
             self.commit_oldest(1);
             self.note_overflow(Path::new("."));
@@ -206,9 +192,6 @@ impl Disk {
 
     /// Lets a later sync of this kind commit the journal up to `sequence`. A full sync includes one of data.
     pub(super) fn add_dependency(&mut self, id: FileId, kind: SyncKind, sequence: u64) {
-        if !self.rules.limits_syncs {
-            return;
-        }
         let dependency = self.dependencies.entry(id).or_default();
         dependency.full = dependency.full.max(sequence);
         if kind == SyncKind::Data {

@@ -39,7 +39,7 @@ mod power_loss;
 mod unsynced;
 mod versions;
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::ops::Range;
@@ -48,8 +48,8 @@ use std::path::{Path, PathBuf};
 
 use dscheck_util::sorting::SharedSort;
 
+use super::Overlay;
 use super::clock::Time;
-use super::{Overlay, Rules};
 pub use content::BLOCK;
 use content::SECTOR;
 use failed_syncs::{ErrorReport, SyncError};
@@ -97,10 +97,8 @@ pub struct Disk {
     pub tested_folder: Option<PathBuf>,
     /// The files that the program has opened for writing since the last power loss. All others are durable.
     files: HashMap<FileId, SharedVersions>,
-    /// The files that lose nothing. Without the rule `syncs_ranges`, any synchronous descriptor causes that.
-    write_through: HashSet<FileId>,
-    /// Why the model keeps data of a file that a real power loss might take.
-    spared: HashMap<FileId, &'static str>,
+    /// The files that lose nothing, although a real power loss might take data, each with the reason.
+    write_through: HashMap<FileId, &'static str>,
     /// The same for names that may no longer exist.
     spared_names: SparedFiles,
     /// The files whose syncs have failed since the program's start.
@@ -114,8 +112,8 @@ pub struct Disk {
     cached: HashMap<FileId, Snapshot>,
     /// The last sequence number that was given out. Entries of the journal and snapshots share this counter.
     last_sequence: u64,
-    /// Without `journals_names`, there is no journal, no unsynced data is kept, and any file may be mapped.
-    pub rules: Rules,
+    /// Whether a power loss may keep the length of an append without its data.
+    pub loses_appended_data: bool,
     /// Whether the program has synced in a way that is not modelled. A power loss then discards nothing.
     pub keeps_everything: bool,
 }
@@ -141,7 +139,7 @@ impl Disk {
     /// Begins to follow a regular file that is about to change. If it cannot be read, it loses nothing.
     pub fn track(&mut self, path: &Path, metadata: &Metadata) {
         if metadata.is_file() && !self.files.contains_key(&identify(metadata)) {
-            match File::open(path).and_then(|file| Versions::new(&file, !self.rules.journals_names)) {
+            match File::open(path).and_then(|file| Versions::new(&file)) {
                 Ok(versions) => _ = self.files.insert(identify(metadata), versions),
                 Err(_) => self.set_write_through(metadata, UNREADABLE),
             }
@@ -154,22 +152,13 @@ impl Disk {
         self.files.remove(&id);
         self.sync_errors.remove(&id);
         self.cached.remove(&id);
-        if self.rules.syncs_ranges {
-            self.write_through.remove(&id);
-            self.spared.remove(&id);
-        }
+        self.write_through.remove(&id);
     }
 
     /// Notes that a file loses nothing. Its name must then be durable too, so this commits the journal.
     pub fn set_write_through(&mut self, metadata: &Metadata, reason: &'static str) {
-        self.write_through.insert(identify(metadata));
-        self.spared.insert(identify(metadata), reason);
+        self.write_through.insert(identify(metadata), reason);
         self.commit_journal();
-    }
-
-    /// Notes that some of a file's data counts as durable, although only its next full sync guarantees that.
-    pub fn note_unflushed(&mut self, metadata: &Metadata, reason: &'static str) {
-        self.spared.entry(identify(metadata)).or_insert(reason);
     }
 
     /// Notes a shared `mmap`, through which the file can change without a system call.
@@ -257,7 +246,7 @@ impl Disk {
             versions.change_sequence = self.last_sequence;
             change(&mut versions);
         }
-        if self.write_through.contains(&identify(metadata)) {
+        if self.write_through.contains_key(&identify(metadata)) {
             self.commit_journal();
         }
     }
@@ -268,12 +257,12 @@ impl Disk {
         let is_append = bytes.end == metadata.len();
         let atomic_size = if is_append { BLOCK } else { SECTOR as u64 };
         let has_inner_boundary = (bytes.start + 1).next_multiple_of(atomic_size) < bytes.end;
-        has_inner_boundary && self.files.contains_key(&id) && !self.write_through.contains(&id)
+        has_inner_boundary && self.files.contains_key(&id) && !self.write_through.contains_key(&id)
     }
 
     /// Returns whether a power loss could take back some change. Changes through a mapping are not noticed.
     pub fn has_unsynced_change(&self) -> bool {
-        let mut files = self.files.iter().filter(|(id, _)| !self.write_through.contains(id));
+        let mut files = self.files.iter().filter(|(id, _)| !self.write_through.contains_key(id));
         !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
     }
 
@@ -289,14 +278,7 @@ impl Disk {
     }
 
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
-        let scope = if self.rules.limits_syncs {
-            Scope::Length
-        } else if self.rules.syncs_ranges {
-            Scope::LengthAndAppends
-        } else {
-            Scope::Layout
-        };
-        self.record_resize(path, metadata, scope);
+        self.record_resize(path, metadata, Scope::Length);
     }
 
     /// Adds a change that may remove or move a file's blocks to the journal.
@@ -313,7 +295,7 @@ impl Disk {
                 !bytes.is_empty()
             });
         });
-        if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
+        if self.write_through.contains_key(&identify(metadata)) {
             return;
         }
         match self.take_snapshot(path, scope) {
@@ -349,13 +331,7 @@ impl Disk {
                 self.add_dependency(id, SyncKind::Data, snapshot.growth_sequence);
                 sync.snapshots.push(snapshot);
             }
-            if *bytes == ALL_BYTES && !self.write_through.contains(&id) {
-                self.spared.remove(&id);
-            }
             sync.sequence = sync.sequence.max(self.find_dependency(id, kind));
-        }
-        if !self.rules.limits_syncs {
-            sync.sequence = self.last_sequence;
         }
         self.cached.retain(|_, snapshot| !snapshot.is_committed());
         sync.snapshots.extend(self.cached.values().cloned());

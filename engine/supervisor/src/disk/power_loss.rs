@@ -23,7 +23,7 @@ use super::content::Content;
 use super::journal::{Removed, RemovedKind};
 use super::versions::{SharedVersions, Versions};
 use super::{Change, Disk, identify, name_file};
-use crate::{Rules, os};
+use crate::os;
 
 /// One power loss in so many may keep unsynced data.
 const KEEPS_DATA_ONE_IN: usize = 3;
@@ -45,7 +45,7 @@ impl Disk {
             return Ok(0);
         }
         let mut random = Random::new(seed, 0);
-        let keeps_data = random.one_in(KEEPS_DATA_ONE_IN) && self.rules.journals_names;
+        let keeps_data = random.one_in(KEEPS_DATA_ONE_IN);
         // An append changes the file's length, and a real journal would have that change after the earlier
         // ones. Appends are not in this journal, so appended data is kept only together with the whole
         // journal. Otherwise, nothing of the journal survives, or a random prefix, or all.
@@ -54,14 +54,14 @@ impl Disk {
         let kept = if keeps_data { length } else { random.pick(&[0, some, length]) };
         let count = self.shorten_journal(kept);
         self.commit_journal();
-        let rules = self.rules;
-        let keeps_overwrites = rules.limits_syncs && random.fraction() >= DISCARDS_OVERWRITES_SHARE;
+        let loses_appended_data = self.loses_appended_data;
+        let keeps_overwrites = random.fraction() >= DISCARDS_OVERWRITES_SHARE;
         let choose = |versions: &Versions| {
             let (durable, present) = (&versions.durable, &versions.latest);
             if durable == present {
                 durable.clone()
             } else if keeps_data {
-                draw_survivor(durable, present, rules, &mut random)
+                draw_survivor(durable, present, loses_appended_data, &mut random)
             } else if keeps_overwrites && !versions.has_pending_resize() {
                 Rc::new(durable.overwrite_with(present))
             } else {
@@ -71,7 +71,6 @@ impl Disk {
         let count = count + self.discard_data(choose, spared)?;
         self.files.clear();
         self.cached.clear();
-        self.spared.retain(|id, _| self.write_through.contains(id));
         Ok(count)
     }
 
@@ -145,10 +144,11 @@ impl Disk {
         let mut count = 0;
         for (path, metadata) in &files {
             let id = identify(metadata);
-            if let Some(reason) = self.spared.get(&id) {
+            if let Some(reason) = self.write_through.get(&id) {
                 spared.insert(name_file(path), reason);
             }
-            let Some(versions) = self.files.remove(&id).filter(|_| !self.write_through.contains(&id)) else {
+            let Some(versions) = self.files.remove(&id).filter(|_| !self.write_through.contains_key(&id))
+            else {
                 continue;
             };
             let file = match open_own_file(path, metadata, &files) {
@@ -200,10 +200,10 @@ pub fn replace_content(file: &File, metadata: &Metadata, content: &Content) -> i
 fn draw_survivor(
     durable: &Rc<Content>,
     present: &Rc<Content>,
-    rules: Rules,
+    loses_appended_data: bool,
     random: &mut Random,
 ) -> Rc<Content> {
-    if rules.loses_appended_data
+    if loses_appended_data
         && random.one_in(KEEPS_ONLY_LENGTH_ONE_IN)
         && let Some(padded) = durable.pad_to(present.length)
     {

@@ -108,10 +108,10 @@ impl Disk {
         let mut unsynced = Vec::new();
         for (path, metadata) in self.list_files().into_iter().filter(|(path, _)| self.follows(path)) {
             let id = identify(&metadata);
-            if let Some(reason) = self.spared.get(&id) {
+            if let Some(reason) = self.write_through.get(&id) {
                 spared.insert(name_file(&path), reason);
             }
-            let Some(versions) = self.files.get(&id).filter(|_| !self.write_through.contains(&id)) else {
+            let Some(versions) = self.files.get(&id).filter(|_| !self.write_through.contains_key(&id)) else {
                 continue;
             };
             let Ok(file) = File::open(&path) else {

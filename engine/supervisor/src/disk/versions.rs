@@ -110,8 +110,8 @@ fn to_blocks(bytes: &Range<u64>) -> Range<u64> {
 
 impl Versions {
     /// Begins to follow a file whose present content is durable.
-    pub fn new(file: &File, may_be_mapped: bool) -> io::Result<SharedVersions> {
-        let mut versions = Versions { may_be_mapped, ..Versions::default() };
+    pub fn new(file: &File) -> io::Result<SharedVersions> {
+        let mut versions = Versions::default();
         versions.durable = versions.read(file)?;
         versions.submitted = versions.durable.clone();
         Ok(Rc::new(RefCell::new(versions)))
@@ -271,14 +271,6 @@ impl Versions {
         Ok(Rc::new(content))
     }
 
-    /// Returns what the disk holds once the file's present length is recorded. As in XFS, appended blocks are
-    /// written back first, but overwritten ones are not.
-    fn record_length_and_appends(&mut self, file: &File) -> io::Result<Rc<Content>> {
-        let mut content = self.write_back(file, &(self.submitted.length..u64::MAX))?;
-        Rc::make_mut(&mut content).set_length(self.latest.length);
-        Ok(content)
-    }
-
     /// Returns what the disk holds once only the file's length is recorded. As in ext4, appended blocks that
     /// were not written back are holes.
     fn record_length(&mut self, file: &File) -> io::Result<Rc<Content>> {
@@ -303,8 +295,6 @@ pub enum Scope {
     Sync(Range<u64>),
     /// A change of the file's length.
     Length,
-    /// The same without the rule `limits_syncs`.
-    LengthAndAppends,
     /// A change that may also remove or move blocks, such as punching a hole. It takes all data with it.
     Layout,
 }
@@ -329,7 +319,6 @@ impl Snapshot {
         let (content, is_whole_file) = match &scope {
             Scope::Sync(bytes) => (versions.write_back(file, bytes)?, *bytes == ALL_BYTES),
             Scope::Length => (versions.record_length(file)?, false),
-            Scope::LengthAndAppends => (versions.record_length_and_appends(file)?, false),
             Scope::Layout => (versions.read_without_failed(file)?, true),
         };
         versions.update_cut_block(&scope);

@@ -58,8 +58,8 @@ pub struct Connection {
 
     /// The data for which the program's socket has no space yet.
     pub unwritten: VecDeque<u8>,
-    /// The `CLOSE` that follows that data, or under earlier rules a `RESET`.
-    pub ending: Option<u8>,
+    /// Whether a `CLOSE` follows that data.
+    pub has_pending_close: bool,
     /// Whether the program can read the end of the stream.
     is_at_end: bool,
     /// The size of `unwritten` from which the peer's data is no longer acknowledged.
@@ -100,7 +100,7 @@ impl Connection {
             send_buffer: FIRST_SEND_BUFFER,
             has_fixed_buffer: false,
             unwritten: VecDeque::new(),
-            ending: None,
+            has_pending_close: false,
             is_at_end: false,
             window: RECEIVE_WINDOW,
             has_zero_window: false,
@@ -125,7 +125,7 @@ impl Connection {
             segments::append(output, kind::TIMERS, self.peer, timers.map(u32::to_be_bytes).as_flattened());
         }
         if self.filler == 0 {
-            self.filler = names::send(file, &[0], None).unwrap_or(0);
+            self.filler = names::send(file, &[0]).unwrap_or(0);
         }
         self.update_filler(Some(file), output);
     }
@@ -136,16 +136,16 @@ impl Connection {
     }
 
     /// Makes the program's socket unwritable.
-    pub fn add_filler(&mut self, file: &File) {
+    fn add_filler(&mut self, file: &File) {
         let size = (names::read_option(file, libc::SO_SNDBUF) as usize / 8).min(1 << 14);
         let before = self.filler;
         while os::is_ready(file, libc::POLLOUT) {
-            let Ok(count) = names::send(file, &[0; 1 << 14][..size], None) else { break };
+            let Ok(count) = names::send(file, &[0; 1 << 14][..size]) else { break };
             self.filler += count;
         }
         // The byte that stays must be a write of its own, since the kernel frees only whole writes.
         if before > 0 && self.filler > before {
-            self.filler += names::send(file, &[0], None).unwrap_or(0);
+            self.filler += names::send(file, &[0]).unwrap_or(0);
         }
     }
 
@@ -243,24 +243,19 @@ impl Connection {
         Some(Failure { errno, follows_close: self.is_at_end, ends_connect: self.owes_connect })
     }
 
-    /// Passes on what has arrived. Returns false at the `RESET` of earlier rules.
-    pub fn flush(&mut self) -> bool {
+    /// Passes on what has arrived.
+    pub fn flush(&mut self) {
         if !self.unwritten.is_empty() {
-            match names::send(&self.socket, self.unwritten.make_contiguous(), None) {
+            match names::send(&self.socket, self.unwritten.make_contiguous()) {
                 Ok(count) => drop(self.unwritten.drain(..count)),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(_) => self.unwritten.clear(), // the program has closed it, which `collect_closes` reports
             }
         }
-        match self.ending.take_if(|_| self.unwritten.is_empty()) {
-            Some(kind::RESET) => return false,
-            Some(_) => {
-                names::shut_down_writing(&self.socket);
-                self.is_at_end = true;
-            }
-            None => {}
+        if self.unwritten.is_empty() && std::mem::take(&mut self.has_pending_close) {
+            names::shut_down_writing(&self.socket);
+            self.is_at_end = true;
         }
-        true
     }
 
     /// Notifies the transport if the receive buffer has become full, or half empty.

@@ -35,7 +35,6 @@ mod segments;
 pub mod sockets;
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -48,15 +47,11 @@ pub use segments::{build_notice, join, kind};
 
 pub struct Network {
     pub address: Ipv4Addr,
-    /// See `Rules`.
-    pub has_tcp_states: bool,
     pub connections: BTreeMap<Name, Connection>,
     /// An epoll instance that is readable if `collect_closes` may have work.
     pub closes: File,
     /// The errors that the program has yet to get. A plain `ECONNRESET` needs no entry.
     pub failures: BTreeMap<Name, Failure>,
-    /// The sockets from which the datagrams of other machines come.
-    datagram_sources: BTreeMap<Name, File>,
     /// The segments to send.
     pub output: Vec<u8>,
     pub sockets: sockets::Sockets,
@@ -65,7 +60,7 @@ pub struct Network {
 impl Network {
     pub fn new(address: Ipv4Addr, is_isolated: bool) -> io::Result<Network> {
         if is_isolated {
-            // The default of 10 would drop bursts.
+            // A new namespace lets a Unix socket queue only 10 datagrams, whereas systemd's hosts allow 512.
             _ = std::fs::write("/proc/sys/net/unix/max_dgram_qlen", "512");
         } else {
             names::make_unique();
@@ -73,10 +68,8 @@ impl Network {
         Ok(Network {
             address,
             closes: os::create_epoll()?,
-            has_tcp_states: false,
             connections: BTreeMap::new(),
             failures: BTreeMap::new(),
-            datagram_sources: BTreeMap::new(),
             output: Vec::new(),
             sockets: Default::default(),
         })
@@ -84,12 +77,9 @@ impl Network {
 
     /// Ends the connections of a program that has been killed.
     pub fn forget_connections(&mut self) {
-        if self.has_tcp_states {
-            self.collect_closes();
-        }
+        self.collect_closes();
         self.connections.clear();
         self.failures.clear();
-        self.datagram_sources.clear();
         self.sockets.clear();
     }
 
@@ -98,44 +88,19 @@ impl Network {
         host != self.address && host.octets()[..3] == self.address.octets()[..3]
     }
 
-    /// Returns whether the host is this machine. The addresses of all machines are loopback addresses, so
-    /// those of the other machines must be excluded.
-    pub fn is_local(&self, host: Ipv4Addr) -> bool {
-        host.is_unspecified() || (host.is_loopback() && !self.is_remote(host))
-    }
-
-    /// Binds a socket of the program. The port 0 stands for any that is free.
-    pub fn bind(&mut self, socket: &File, address: SocketAddrV4) -> io::Result<()> {
-        if address.port() != 0 {
-            return names::bind(socket, Name::local(address));
-        }
-        self.sockets
-            .try_ports(|_, port| names::bind(socket, Name::local(SocketAddrV4::new(*address.ip(), port))))
-    }
-
     /// Returns the name of the supervisor's socket that stands for `destination`, as the peer of `socket`.
-    ///
-    /// It first binds `socket` to a free port, if it has none.
-    pub fn name_peer(&mut self, socket: &File, destination: SocketAddrV4) -> io::Result<Name> {
-        if names::read_own(socket).is_none() {
-            let is_to_localhost = *destination.ip() == Ipv4Addr::LOCALHOST;
-            let host = if is_to_localhost { Ipv4Addr::LOCALHOST } else { self.address };
-            self.bind(socket, SocketAddrV4::new(host, 0))?;
-        }
+    pub fn name_peer(&self, socket: &File, destination: SocketAddrV4) -> Name {
         let port = names::read_own(socket).map_or(0, |name| name.own.port());
-        Ok(Name { own: destination, peer: SocketAddrV4::new(self.address, port) })
+        Name { own: destination, peer: SocketAddrV4::new(self.address, port) }
     }
 
     /// Begins to connect a stream socket to another machine. It becomes writable when that has answered.
     pub fn connect(&mut self, socket: &File, peer: Name) -> io::Result<()> {
-        if self.has_tcp_states && self.connections.contains_key(&peer) {
+        if self.connections.contains_key(&peer) {
             self.collect_closes(); // the program has reused the port of a socket that it has just closed
         }
-        let mut connection = Connection::new(names::connect_to_new(socket, peer)?, peer, true);
+        let connection = Connection::new(names::connect_to_new(socket, peer)?, peer, true);
         os::watch_for_close(&self.closes, &connection.socket)?;
-        if !self.has_tcp_states {
-            connection.add_filler(socket);
-        }
         self.failures.remove(&peer);
         self.connections.insert(peer, connection);
         self.send(kind::CONNECT, peer, &[]);
@@ -157,15 +122,6 @@ impl Network {
         self.connections.get(&peer).map(|connection| !connection.is_connecting)
     }
 
-    /// Returns the supervisor's datagram socket with this name, and creates it at the first use. A datagram
-    /// that is sent from it appears to the program to come from `name.own`.
-    pub fn open_datagram_source(&mut self, name: Name) -> io::Result<&File> {
-        Ok(match self.datagram_sources.entry(name) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(names::create(libc::SOCK_DGRAM, name)?),
-        })
-    }
-
     /// Appends a segment from the program to the machine for which `peer` stands.
     pub fn send(&mut self, kind: u8, peer: Name, data: &[u8]) {
         segments::append(&mut self.output, kind, peer, data);
@@ -178,7 +134,7 @@ impl Network {
                 (kind::DATAGRAM, _) => self.deliver_datagram(peer, data)?,
                 (kind::ACCEPT, Some(connection)) => {
                     connection.is_connecting = false;
-                    connection.remove_filler(self.has_tcp_states.into());
+                    connection.remove_filler(1);
                 }
                 (kind::DATA, Some(connection)) => connection.unwritten.extend(data),
                 (kind::ACK, Some(connection)) => {
@@ -186,14 +142,14 @@ impl Network {
                     connection.acknowledge(bytes, &mut self.output);
                 }
                 (kind::ABORT, Some(connection)) => connection.abort(data[0].into()),
-                (kind::RESET, Some(connection)) if self.has_tcp_states => {
+                (kind::RESET, Some(connection)) => {
                     connection.abort(if connection.is_connecting {
                         libc::ECONNREFUSED
                     } else {
                         libc::ECONNRESET
                     });
                 }
-                (ending, Some(connection)) => connection.ending = Some(ending),
+                (kind::CLOSE, Some(connection)) => connection.has_pending_close = true,
                 (kind::DATA, None) => self.send(kind::RESET, peer, &[]),
                 _ => {}
             }
@@ -205,8 +161,9 @@ impl Network {
     fn accept(&mut self, peer: Name) {
         self.connections.remove(&peer);
         self.failures.remove(&peer);
-        let socket = names::create(libc::SOCK_STREAM, peer).and_then(|socket| {
-            self.sockets.try_listener(peer, |name| names::connect(&socket, name))?;
+        let socket = names::create(peer).and_then(|socket| {
+            let listener = self.sockets.find_listener(peer.peer.into(), peer.own.port());
+            names::connect(&socket, listener.ok_or(io::ErrorKind::ConnectionRefused)?)?;
             os::watch_for_close(&self.closes, &socket).map(|()| socket)
         });
         let answer = match socket {
@@ -214,9 +171,7 @@ impl Network {
                 self.connections.insert(peer, Connection::new(socket, peer, false));
                 kind::ACCEPT
             }
-            Err(error) if self.has_tcp_states && error.kind() != io::ErrorKind::ConnectionRefused => {
-                kind::OVERFLOW
-            }
+            Err(error) if error.kind() != io::ErrorKind::ConnectionRefused => kind::OVERFLOW,
             Err(_) => kind::RESET,
         };
         self.send(answer, peer, &[]);
@@ -224,28 +179,21 @@ impl Network {
 
     /// A datagram is lost if no socket takes it.
     fn deliver_datagram(&mut self, source: Name, data: &[u8]) -> io::Result<()> {
-        if self.sockets.has_real_udp {
-            return internet::inject_datagram(source.own, source.peer, data);
-        }
-        let socket = self.open_datagram_source(source)?;
-        _ = try_receivers(source.peer, |name| names::send(socket, data, Some(name)));
-        Ok(())
+        if self.sockets.has_udp { internet::inject_datagram(source.own, source.peer, data) } else { Ok(()) }
     }
 
     /// Passes the data and the errors that have arrived to the program's sockets, as far as the data fits.
     pub fn flush(&mut self) {
         self.connections.retain(|peer, connection| {
-            let is_open = connection.flush();
+            connection.flush();
             if let Some(failure) = connection.find_failure() {
                 if failure.errno != libc::ECONNRESET || failure.ends_connect {
                     self.failures.insert(*peer, failure);
                 }
                 return false;
             }
-            if self.has_tcp_states {
-                connection.update_window(&mut self.output);
-            }
-            is_open
+            connection.update_window(&mut self.output);
+            true
         });
     }
 
@@ -260,7 +208,7 @@ impl Network {
         self.connections.retain(|_, connection| {
             let events = all_events.next().unwrap_or(0);
             let is_over = events & libc::POLLHUP != 0;
-            if is_over && self.has_tcp_states {
+            if is_over {
                 connection.release(events, &mut self.output);
             } else if events != 0 {
                 connection.send_close(&mut self.output);
@@ -268,11 +216,4 @@ impl Network {
             !is_over
         });
     }
-}
-
-/// Tries the socket that is bound to an address of this machine, and then one that is bound to all of them.
-pub fn try_receivers<T>(address: SocketAddrV4, attempt: impl Fn(Name) -> io::Result<T>) -> io::Result<T> {
-    let host = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST } else { *address.ip() };
-    let name = |host| Name::local(SocketAddrV4::new(host, address.port()));
-    attempt(name(host)).or_else(|_| attempt(name(Ipv4Addr::UNSPECIFIED)))
 }

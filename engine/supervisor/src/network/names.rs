@@ -30,10 +30,9 @@ use std::time::SystemTime;
 
 use crate::os;
 
-pub const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_in>();
+const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_in>();
 /// The first byte after the 0. It is not ASCII, unlike the abstract names that programs choose.
 const TAG: u8 = 0xd5;
-const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 const SUFFIX_SIZE: usize = size_of::<u64>();
 static SUFFIX: OnceLock<[u8; SUFFIX_SIZE]> = OnceLock::new();
 
@@ -53,11 +52,6 @@ pub struct Name {
 }
 
 impl Name {
-    /// Returns the name for a socket of the program.
-    pub fn local(own: SocketAddrV4) -> Name {
-        Name { own, peer: NO_ADDRESS }
-    }
-
     /// Returns the name for a socket of the program whose address is in the table of `Sockets`. The number
     /// makes it unique.
     pub fn numbered(port: u16, number: u16) -> Name {
@@ -101,16 +95,16 @@ pub fn check(result: isize) -> io::Result<usize> {
 
 // SAFETY, for all blocks below: each pointer is to a live value of the size that is passed with it.
 
-/// Returns a socket of the supervisor, which never blocks. `kind` is `SOCK_STREAM` or `SOCK_DGRAM`.
-pub fn create(kind: i32, name: Name) -> io::Result<File> {
-    let kind = kind | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
+/// Returns a socket of the supervisor, which never blocks.
+pub fn create(name: Name) -> io::Result<File> {
+    let kind = libc::SOCK_STREAM | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
     let socket = unsafe { os::own("socket", libc::socket(libc::AF_UNIX, kind, 0))? };
     bind(&socket, name).map(|()| socket)
 }
 
 /// Returns whether an open stream socket was bound with this name.
 pub fn is_taken(name: Name) -> bool {
-    create(libc::SOCK_STREAM, name).is_err()
+    create(name).is_err()
 }
 
 pub fn bind(socket: &File, name: Name) -> io::Result<()> {
@@ -130,7 +124,7 @@ pub fn connect(socket: &File, name: Name) -> io::Result<()> {
 
 /// Connects a stream socket to a new socket of the supervisor that has this name, and returns the new one.
 pub fn connect_to_new(socket: &File, name: Name) -> io::Result<File> {
-    let listener = create(libc::SOCK_STREAM, name)?;
+    let listener = create(name)?;
     let (descriptor, none) = (listener.as_raw_fd(), std::ptr::null_mut());
     check(unsafe { libc::listen(descriptor, 1) } as isize)?;
     connect(socket, name)?;
@@ -138,14 +132,10 @@ pub fn connect_to_new(socket: &File, name: Name) -> io::Result<File> {
     unsafe { os::own("accept4", libc::accept4(descriptor, none, none.cast(), flags)) }
 }
 
-/// Sends as much as fits, to `receiver` or else to the peer.
-pub fn send(socket: &File, data: &[u8], receiver: Option<Name>) -> io::Result<usize> {
-    let name = receiver.map(Name::encode);
-    let (address, size) = name.as_ref().map_or((std::ptr::null(), 0), |name| (name.as_ptr(), name.len()));
-    let (descriptor, flags) = (socket.as_raw_fd(), libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL);
-    check(unsafe {
-        libc::sendto(descriptor, data.as_ptr().cast(), data.len(), flags, address.cast(), size as u32)
-    })
+/// Sends as much as fits.
+pub fn send(socket: &File, data: &[u8]) -> io::Result<usize> {
+    let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
+    check(unsafe { libc::send(socket.as_raw_fd(), data.as_ptr().cast(), data.len(), flags) })
 }
 
 pub fn shut_down_writing(socket: &File) {

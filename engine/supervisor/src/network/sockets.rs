@@ -140,18 +140,18 @@ pub struct Sockets {
     name_count: u16,
     /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
     last_port: u16,
-    /// Whether UDP sockets are the kernel's own. Under earlier rules, they are Unix sockets too.
-    pub has_real_udp: bool,
+    /// Whether the machine can use UDP, which needs a network namespace.
+    pub has_udp: bool,
 }
 
 impl Sockets {
-    /// Prepares the machine with this address for the rules of `has_linux_calls`.
+    /// Gives the machine's network namespace this address, unless it has it already.
     pub fn start(&mut self, host: Ipv4Addr) -> io::Result<()> {
-        if std::mem::replace(&mut self.has_real_udp, true) { Ok(()) } else { internet::add_to_loopback(host) }
+        if std::mem::replace(&mut self.has_udp, true) { Ok(()) } else { internet::add_to_loopback(host) }
     }
 
     pub fn clear(&mut self) {
-        *self = Sockets { last_port: self.last_port, has_real_udp: self.has_real_udp, ..Sockets::default() };
+        *self = Sockets { last_port: self.last_port, has_udp: self.has_udp, ..Sockets::default() };
     }
 
     pub fn insert(&mut self, file: &Duplicate, socket: Socket) {
@@ -270,15 +270,6 @@ impl Sockets {
         let best = listeners.iter().map(|(is_wildcard, _)| *is_wildcard).min()?;
         listeners.retain(|(is_wildcard, _)| *is_wildcard == best);
         Some(listeners[usize::from(source_port) % listeners.len()].1)
-    }
-
-    /// Calls `connect` with the name of the listener for a connection from another machine.
-    pub fn try_listener<T>(&self, peer: Name, connect: impl Fn(Name) -> io::Result<T>) -> io::Result<T> {
-        match self.find_listener(peer.peer.into(), peer.own.port()) {
-            Some(name) => connect(name),
-            // Under the rules before `has_linux_calls`, the table is empty, and the name is the address.
-            None => super::try_receivers(peer.peer, connect),
-        }
     }
 }
 

@@ -347,7 +347,7 @@ class WorkloadAssertions:
 
     def await_all(self, client: Client, start: float) -> None:
         """Repeat each method with `@eventually` until it returns. Their time limits count from `start`."""
-        if self._calls is None and self._workload._plan_rules.waits_for_backlog:
+        if self._calls is None:
             self._calls = max(self._acts, self._progress.successes)
         for name in sorted(self._limits, key=self._get_limit):
             self._await(name, client, start)

@@ -235,17 +235,14 @@ class Application(LibrarySystem):
         if self._private_password:
             for name in list_password_variables(self.roles):
                 variables.setdefault(name, self._private_password)
-        is_current = get_runtime().has_project_environment
-        if is_current:
-            command = self._provide_port(node, command, variables)
+        command = self._provide_port(node, command, variables)
         if role.restarts:
-            loop = BACKOFF_LOOP if get_runtime().restarts_with_backoff else RESTART_LOOP
+            loop = BACKOFF_LOOP if get_runtime().is_simulated else RESTART_LOOP
             command = ["sh", "-c", loop, "sh", *command]
         log, host = self.folder / f"{node.name}.log", self.network.hosts[node]
         server = Server(command, log, role.user, host, variables)
-        if is_current:
-            names = list_host_names([other.host for other in self.nodes], self._node_roles)
-            server._adopt_role(RoleOptions(node.name, role.ends, role.restarts, names))
+        names = list_host_names([other.host for other in self.nodes], self._node_roles)
+        server._adopt_role(RoleOptions(node.name, role.ends, role.restarts, names))
         return server
 
     def _provide_port(self, node: Node, command: list[str], variables: dict[str, object]) -> list[str]:

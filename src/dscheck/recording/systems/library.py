@@ -14,7 +14,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.recording.node_commands import Unfinished
 from dscheck.recording.processes import NotReadyError, split_command
-from dscheck.recording.runtime import get_runtime, sleep
+from dscheck.recording.runtime import sleep
 from dscheck.recording.systems.command_system import CommandSystem
 from dscheck.recording.systems.direct_access import DirectAccesses, doubt_access
 from dscheck.recording.systems.effects import Request
@@ -176,8 +176,7 @@ class LibrarySystem(CommandSystem):
         self.network.admit_clients()
         listening, self._reached = self._create_nodes(is_reached=False), self._create_nodes(is_reached=True)
         self.nodes = self._reached if self.advertises else listening
-        if get_runtime().has_project_environment:
-            self._direct_accesses = DirectAccesses(listening)
+        self._direct_accesses = DirectAccesses(listening)
         members = self._start_nodes(listening)
         if hasattr(self, "setup"):
             self._repeat(members[:1], "`setup` to succeed", partial(_run_hook, "setup"))

@@ -80,7 +80,7 @@ class LibrarySession(Consumer):
 
     def transaction(self) -> AbstractContextManager[None]:  # type: ignore[override]
         """Only a queue has a job to acknowledge. In a simulation, that context costs three round trips."""
-        is_needed = hasattr(self._system, "receive") or not get_runtime().saves_stops
+        is_needed = hasattr(self._system, "receive") or not get_runtime().is_simulated
         return super().transaction() if is_needed else nullcontext()
 
     def run(self, statement: str, *values: Any) -> Any:

@@ -32,7 +32,7 @@ class Bank(Workload):
 
     def act(self, client: Client) -> None:
         choice = client.random.random()
-        if choice < 0.25 and self._plan_rules.makes_further_reads:
+        if choice < 0.25:
             _read_each_balance(client)
             return
         if choice < 0.5:
@@ -142,9 +142,6 @@ class RateLimiter(Workload):
         These requests have the time 0. At the present time every bucket is full again, even after a loss.
         """
         for [key] in self._resume_keys(client):
-            if not self._plan_rules.makes_further_reads:
-                self._request_token(client, key, _read_clock())
-                continue
             for _ in range(_CAPACITY + 1):
                 if not self._request_token(client, key, 0):
                     break

@@ -105,7 +105,7 @@ class Log(Workload):
             client.memory.clear()
         try:
             offsets = set()  # the offsets at which polls have ended
-            while self._poll(client, leaves_last=self._plan_rules.makes_further_reads):
+            while self._poll(client, leaves_last=True):
                 if (last := client.memory["offset"]) in offsets:
                     raise ProtocolError(f"the log never ends: its polls return to offset {last}")
                 offsets.add(last)

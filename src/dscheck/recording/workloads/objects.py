@@ -80,8 +80,7 @@ class ReadYourWrites(RegisterCalls):
 
     def act(self, client: Client) -> None:
         key, value = self.key(client, uses=12), client.next()
-        if self._plan_rules.makes_further_reads:
-            _read_register(client, key)
+        _read_register(client, key)
         with client.call("write", value, key=key):
             client.session.write(key, value)
         client.session.close()

@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.renamed_members import refuse_renamed_members
-from dscheck.harness.revisions import Rules, find_rules
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
 from dscheck.recording.systems.effects import Request
@@ -113,7 +112,6 @@ class Client:
 
     It is None in a copy of the client that is connected to another node.
     """
-    _plan_rules: Rules = field(default_factory=find_rules, repr=False)
 
     def next(self) -> int:
         """Return a number that is unique across all clients of the run."""
@@ -177,7 +175,7 @@ class Client:
                     yield
                 return
             except NoEffect as error:
-                if not (error._is_partial and self._plan_rules.has_partial_failures):
+                if not error._is_partial:
                     raise
                 call.outcome, refusal = "info", error
         if not issubclass(ConnectionError, self.session.errors):
@@ -315,8 +313,6 @@ class Workload(ABC):
     """Whether `finish` reads a whole set, queue or log, and so also sees what a subclass's `act` wrote."""
     _assumptions: tuple[str, ...] = ()
     """The time limits on which its verdict depends, for the account."""
-    _plan_rules = find_rules()
-    """Under `record --simulate`, the rules of the run's plan."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

@@ -91,7 +91,7 @@ class FolderMachine(ServerMachine):
         """Create the private home, unless the user's is in the tested folder. Call it after `load`."""
         real_home = os.path.expanduser("~")
         if Path(real_home).resolve().is_relative_to(self._content.original.path):
-            self.rules = replace(self.rules, has_own_home=False)
+            self.has_own_home = False
         else:
             self._home = self._request("create a home folder", ("fill_home", (real_home, _to_plain(changes))))
 

@@ -20,7 +20,6 @@ from typing import ClassVar, Final, NamedTuple
 from dscheck.common.formatting import join_first
 from dscheck.common.launching.access import get_access, is_confinement_off
 from dscheck.common.launching.confinement import is_within
-from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.restrictions import FailedCall
 
 
@@ -110,8 +109,6 @@ class Machine(ABC):
     def __init__(self) -> None:
         self.name = ""
         """The name of its node."""
-        self.rules = find_rules()
-        """The rules of the run's plan. Set them before the first start."""
         self.caveats = Caveats()
         self.call_log = b""
         """Its system calls, if the host `logs_calls`. `read_files` fetches them."""

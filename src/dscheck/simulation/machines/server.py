@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from dataclasses import asdict, replace
 from typing import Final, NamedTuple
 
 from dscheck.harness.relocation import replace_paths
@@ -138,10 +137,9 @@ class ServerMachine(SupervisedMachine):
 
     def start(self, seed: int) -> None:
         first, *others = self._programs
-        rules = self.rules
-        if any(os.path.basename(program.command[0]) in _NEED_MANUAL_REPAIR for program, _ in self._programs):
-            rules = replace(rules, loses_appended_data=False)
-        self._execute_as(*first, "start", seed, asdict(rules))
+        names = (os.path.basename(program.command[0]) for program, _ in self._programs)
+        loses_appended_data = not any(name in _NEED_MANUAL_REPAIR for name in names)
+        self._execute_as(*first, "start", seed, loses_appended_data)
         for other in others:
             self._execute_as(*other, "add_program")
         self._is_running = True

@@ -15,7 +15,6 @@ import socket
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, suppress
-from dataclasses import asdict
 from pathlib import Path
 from struct import Struct
 from tempfile import gettempdir
@@ -212,6 +211,8 @@ class SupervisedMachine(Machine):
     """The further names that it resolves from its next start on."""
     layout_failure: FailedCall | None = None
     """See `Host`. It is known after `start`."""
+    has_own_home = True
+    """Whether its programs get a writable home folder instead of the user's."""
     _home: str | None = None
 
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
@@ -248,18 +249,18 @@ class SupervisedMachine(Machine):
         self._request("log a node's system calls", ("log_calls", ()))
 
     def start(self, seed: int) -> None:
-        if failure := self._execute(self._program, "start", seed, asdict(self.rules)):
+        loses_appended_data = True
+        if failure := self._execute(self._program, "start", seed, loses_appended_data):
             self.layout_failure = FailedCall(*failure)
 
     def _execute(self, program: Program, method: str, *arguments: object) -> Any:
         """Start a program, by the supervisor's method `start`, `add_program` or `add_command`."""
         own_home = self._prepare_home(program)
-        if method == "start" and self.rules.fixes_host_files:
+        if method == "start":
             tables = {**self.tables, HOSTS_FILE: add_host_names(self.tables[HOSTS_FILE], self.host_names)}
             files = list_fixed_files(tables, own_home, is_isolated=self.is_isolated)
             self._request("set up a node", ("fix_host", (files, HOST_NAME if self.is_isolated else None)))
-        if self.rules.fixes_imports:
-            self._request("set up a node", ("set_compiler", ()))
+        self._request("set up a node", ("set_compiler", ()))
         # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
         hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
         if any(replace_paths(word, hidden) != word for word in program.command):
@@ -278,7 +279,7 @@ class SupervisedMachine(Machine):
         return self._request(f"start {program.command[0]}", (method, (command, environment, *arguments)))
 
     def _prepare_home(self, program: Program) -> str | None:
-        if not self.rules.has_own_home or "HOME" in program.environment:
+        if not self.has_own_home or "HOME" in program.environment:
             return None
         request = "create_home", (os.path.expanduser("~"),)
         self._home = self._home or self._request("create a node's home folder", request)

@@ -6,8 +6,8 @@ r"""Names the kind of a message by what it requests, without the ids and values 
 >>> redis.name_reply(5, b"*-1\r\n")
 'an empty reply to `BLPOP jobs:*`'
 
-A poor name only merges two points, or splits one. But saved plans name their points, so a change to these
-names needs a new rule of plans.
+A poor name only merges two points, or splits one. But saved plans name their points, so after a change to
+these names, their replays miss those points.
 """
 
 from __future__ import annotations

@@ -29,6 +29,7 @@ from dscheck.common.options import OptionError
 from dscheck.common.redaction import blank, mask, mask_json, mask_variables, restore
 from dscheck.common.stored import PLAN, StoredFileError
 from dscheck.common.text import escape_unprintable
+from dscheck.common.version import version
 from dscheck.harness.plan import PLAN_FILE, Plan
 from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place, replace_paths
 from dscheck.simulation.machines.program import Program
@@ -45,6 +46,7 @@ from dscheck.simulation.workloads import WorkloadFactory
 _FIX: Final = "correct it, or simulate again"
 _SHAPE: Final = {
     "schema": str,
+    "dscheck": str,
     "workload": str,
     "command": [str],
     "environment": {"*": str},
@@ -68,6 +70,13 @@ class SavedRun(NamedTuple):
     digest: str
     place: Place
     host_files: HostFiles
+    release: str
+    """The version of dscheck that saved it."""
+
+    @property
+    def is_of_this_release(self) -> bool:
+        """Whether a replay can be compared with it. Each release may change how a plan runs."""
+        return self.release == version()
 
 
 def check_new_folder(path: Path) -> None:
@@ -190,21 +199,23 @@ def read_run(folder: Path) -> SavedRun:
     except DscheckError as error:
         raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
     place = Place(folder, stored.get("place"))
+    setup: Setup
     if "system" in stored:  # a run of `record --simulate`
         from dscheck.simulation.servers.setup import SERVERS_SHAPE, ServerSetup  # the systems load slowly
 
         PLAN.validate(stored, file, SERVERS_SHAPE, _FIX)
         try:
-            servers = ServerSetup.from_json(stored, settings)
+            setup = ServerSetup.from_json(stored, settings)
         except OptionError as error:
             raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
-        return SavedRun(servers, plan, stored["anomalies"], stored["digest"], place, HostFiles.read(folder))
-    setup = Setup(
-        program=Program(tuple(stored["command"]), stored["environment"]),
-        variables=stored["variables"],
-        workload=WorkloadFactory(stored["workload"]),
-        settings=settings,
-        consistency=tuple(stored["consistency"]),
-        real_time=stored["time"] == "real",
-    )
-    return SavedRun(setup, plan, stored["anomalies"], stored["digest"], place, HostFiles.read(folder))
+    else:
+        setup = Setup(
+            program=Program(tuple(stored["command"]), stored["environment"]),
+            variables=stored["variables"],
+            workload=WorkloadFactory(stored["workload"]),
+            settings=settings,
+            consistency=tuple(stored["consistency"]),
+            real_time=stored["time"] == "real",
+        )
+    host_files = HostFiles.read(folder)
+    return SavedRun(setup, plan, stored["anomalies"], stored["digest"], place, host_files, stored["dscheck"])

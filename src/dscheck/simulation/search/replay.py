@@ -4,6 +4,11 @@ The result says whether the run fails, and whether it is the same run as the sav
 
     run 17 is not linearizable; it repeated exactly
     run 17 no longer fails; it differs from the saved run
+
+A plan of another release runs on this release's workloads and machines, which may differ. A difference from
+the saved run then says nothing about the program, and a failure that does not recur may still be there:
+
+    run 17 does not fail; dscheck 0.8.0 saved it, and may have run it differently
 """
 
 from __future__ import annotations
@@ -14,6 +19,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.platforms import require_posix
 from dscheck.common.report.tree import Fact
@@ -49,22 +55,26 @@ class Replay(Simulation):
         return super().verdict if self.failure else Verdict.UNDECIDED
 
     def sentence(self) -> str:
-        trial, anomalies = self._example, self._saved.anomalies
+        trial, saved = self._example, self._saved
         if trial.failure_doubt:
             finding = qualify_failure(trial.check.phrase)
         elif trial.has_failed:
-            is_new = trial.check.signature.isdisjoint(anomalies)
+            is_new = saved.is_of_this_release and not _shows_saved_failure(trial, saved)
             finding = f"{trial.check.phrase}, which is a new failure" if is_new else trial.check.phrase
         elif trial.status == "undecided":
             finding = f"is undecided: {trial.doubt}"
         else:
-            finding = "no longer fails" if anomalies else "does not fail"
+            finding = "no longer fails" if saved.anomalies and saved.is_of_this_release else "does not fail"
         if self.real_time_reason:
             comparison = "runs in real time do not repeat"
-        elif trial.run.digest == self._saved.digest:
+        elif trial.run.digest == saved.digest:
             comparison = "it repeated exactly"
-        else:
+        elif saved.is_of_this_release:
             comparison = "it differs from the saved run"
+        else:
+            comparison = (
+                f"dscheck {escape_unprintable(saved.release)} saved it, and may have run it differently"
+            )
         return f"run {trial.run.plan.seed} {finding}; {comparison}"
 
     def _list_faults(self) -> Iterator[Fact]:
@@ -72,7 +82,7 @@ class Replay(Simulation):
         yield from ()
 
     def _list_notes(self) -> Iterator[Fact]:
-        """Add the points that the run has missed."""
+        """Add the points that the run has missed, and a failure of another release that it has missed."""
         yield from super()._list_notes()
         run = self._example.run
         reached = {fault.point for fault in run.faults}
@@ -80,6 +90,12 @@ class Replay(Simulation):
             is_due = step.time <= run.simulated_time - run.start_time
             if isinstance(step, FaultStep) and step.point and step.point not in reached and is_due:
                 yield Fact("note", f"{step.fault} was aimed {step.point}, which did not happen", "warning")
+        saved = self._saved
+        if saved.anomalies and not (saved.is_of_this_release or _shows_saved_failure(self._example, saved)):
+            found = escape_unprintable(f"dscheck {saved.release} reported {join_first(saved.anomalies)}")
+            yield Fact(
+                "note", f"{found}; another release may miss or rename that, so this shows no fix", "warning"
+            )
 
     def _list_next_steps(self) -> Iterator[Fact]:
         yield from self._file_differences
@@ -87,7 +103,8 @@ class Replay(Simulation):
         if self.folder or self._example.run.digest != self._saved.digest:
             yield from super()._list_next_steps()
         moves = self._setup.relocation.moves
-        if moves and not self.real_time_reason and self._example.run.digest != self._saved.digest:
+        differs = not self.real_time_reason and self._example.run.digest != self._saved.digest
+        if moves and differs and self._saved.is_of_this_release:
             causes = "other files, libraries or environment variables can change a run"
             yield Fact("moved", f"the run was saved in {escape_unprintable(min(moves))}; {causes}", "note")
         if self.failure and not self.folder and self._example.run.digest == self._saved.digest:
@@ -132,7 +149,7 @@ def replay_folder(
     tally.add(Summary.of(trial, setup.workload))
     tally.undecided.clear()  # the sentence has the reason
     result = Replay(**vars(build_result(runner, tally, trial, budget.elapsed())), _saved=saved)
-    if runner.host.is_virtual and trial.run.digest != saved.digest:
+    if runner.host.is_virtual and trial.run.digest != saved.digest and saved.is_of_this_release:
         result = replace(result, difference=compare_with_saved(folder, trial.run))
         if saved.host_files.digests:
             facts = HostFiles.of(trial.run, runner.setup.aliases).compare(saved.host_files, setup.relocation)
@@ -140,6 +157,10 @@ def replay_folder(
     if not result.failure:  # a shrunk plan is not meant to cover every function and fault
         result = replace(result, account=replace(result.account, untested=()))
     return save_run(result, into) if into else result
+
+
+def _shows_saved_failure(trial: Trial, saved: SavedRun) -> bool:
+    return not trial.check.signature.isdisjoint(saved.anomalies)
 
 
 def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Trial]:
@@ -156,18 +177,20 @@ def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Tria
             return runner, runner.attempt(saved.plan, budget)
 
     def rank(trial: Trial) -> tuple[bool, bool]:
-        return trial.run.digest == saved.digest, not trial.check.signature.isdisjoint(saved.anomalies)
+        return trial.run.digest == saved.digest, _shows_saved_failure(trial, saved)
 
     runner, trial = attempt(setup)
-    variants = setup.list_variants()
+    variants: list[Setup] = []
     tables = saved.host_files.tables
     if any(runner.host.tables.get(path) != text for path, text in tables.items()):
-        variants += [replace(variant, tables=tables) for variant in (setup, *variants)]
+        variants.append(replace(setup, tables=tables))
     if aliases := {new: old for old, new in setup.relocation.moves.items()}:
         variants += [replace(variant, aliases=aliases) for variant in (setup, *variants)]
     for variant in variants:
         if trial.run.digest == saved.digest or not runner.host.is_virtual:
             break
+        if _shows_saved_failure(trial, saved) and not saved.is_of_this_release:
+            break  # no variant is likely to repeat it exactly
         with suppress(DscheckError):
             other_runner, other = attempt(variant)
             if rank(other) > rank(trial):

@@ -317,10 +317,7 @@ def list_limits_of_pass(runner: Runner) -> Iterator[str]:
     if runner.host.is_virtual:
         yield "threads switch only at system calls"
         if "power" in map(get_fault_kind, runner.setup.settings.faults):
-            if not runner.setup.settings.rules.journals_names:
-                yield "under power, creating, renaming and deleting a file are durable at once"
-            else:
-                yield "under power, a deletion or any sync makes all earlier creations and renames durable"
+            yield "under power, the creations, renames and deletions of files become durable in order"
 
 
 def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:

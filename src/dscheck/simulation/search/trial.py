@@ -280,10 +280,6 @@ class Setup:
         """Return all that a checkpoint must have in common with the search that continues it."""
         return {"workload": self.workload.source, "consistency": self.consistency, **self.settings.to_json()}
 
-    def list_variants(self) -> list[Setup]:
-        """Return the other setups that the saved plan of this one may stand for."""
-        return []
-
     def prepare_replay(
         self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]
     ) -> Setup:

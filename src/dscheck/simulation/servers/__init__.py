@@ -18,7 +18,7 @@ docs/design/fault-testing.md#simulated-servers. In reading order:
     The network:
       world             routes `segments` between the clients and the `nodes`, whose machines `host` creates
       role_node         a node that can stop at a point
-      transport         TCP; `early_transport` is its predecessor, for old plans
+      transport         TCP
       half_open         lets the timers of half-open connections expire before the final reads
     What the harness drives:
       load              the clients

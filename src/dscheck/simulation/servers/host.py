@@ -13,27 +13,22 @@ from tempfile import mkdtemp
 from dscheck.common.errors import DscheckError
 from dscheck.recording.runtime import get_runtime
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.machines.restrictions import explain
-from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
+from dscheck.simulation.machines.supervised import SupervisedHost
 
 
 class ServerHost(SupervisedHost):
-    """Raises UnsupportedError if machines cannot be supervised, or not isolated if `needs_isolation`."""
+    """Raises UnsupportedError if machines cannot be supervised."""
 
     folder: Path | None = None
     """The parent of each run's real folder. A worker may be killed before it removes its own; `close` does.
     """
 
-    def __init__(self, *, needs_isolation: bool = True) -> None:
+    def __init__(self) -> None:
         if get_runtime().is_simulated:  # the client program is importing the user's script
             raise DscheckError(
                 "it starts a simulation while it is imported; put that below `if __name__ == '__main__':`"
             )
         super().__init__(Program(("/bin/sh",), {}))  # a placeholder: each machine gets its own program
-        if needs_isolation and not self.is_isolated:
-            self.close()
-            failure = self.isolation_failure
-            raise UnsupportedError("its nodes need namespaces" + (f": {explain(failure)}" if failure else ""))
         self.versions: dict[Path, str] = {}
         """What each server has printed for `--version`."""
         self.folder = Path(mkdtemp(prefix="dscheck-"))

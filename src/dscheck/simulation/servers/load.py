@@ -29,7 +29,6 @@ from dscheck.simulation.clients import FIRST_FINAL_STEP, QueuedStep, StepQueue, 
 from dscheck.simulation.recorder import SimulatedRecorder
 from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.world import ServerWorld
-from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import locate_errors
 
 _PROBE_INTERVAL: Final = 50 * MILLISECOND
@@ -93,7 +92,6 @@ class ServerLoad(SessionLoad):
         super().__init__(system, workload, recorder, names, world.settings.recovery_timeout / SECOND)
         self._world, self._events, self._numbers = world, events, numbers
         self._half_open = half_open
-        workload._plan_rules = world.settings.rules
         # `unstarted` has the numbers of the steps that are still queued, or were dropped for waiting too
         # long.
         self.descriptions, self.unstarted = self.recorder.descriptions, set[int]()
@@ -106,7 +104,7 @@ class ServerLoad(SessionLoad):
         # The number of tasks in progress, and the number of the step that left the queue last.
         self._running = self._last_number = 0
         self._has_passed_check = False
-        self.assertions.restart_pause = _find_restart_pause(system, world.settings)
+        self.assertions.restart_pause = _find_restart_pause(system)
         self.check_limit = to_nanoseconds(self.assertions.longest_wait)
 
     def start_step(self, step: CallStep) -> None:
@@ -233,9 +231,8 @@ class ServerLoad(SessionLoad):
                     self._world.sessions.callback(session.close)
                     # Whether the history marks its reads as final, and where its node's timeouts are counted.
                     marks, replies = is_final and self._marks_final_reads, self._replies[caller.node]
-                    rules = self._world.settings.rules
                     caller.client = Client(
-                        session, self.recorder, rng, self.progress, values, {}, marks, replies, rules
+                        session, self.recorder, rng, self.progress, values, {}, marks, replies
                     )
                 perform(replace(caller.client, random=rng, numbers=values))
             self._running -= 1
@@ -244,10 +241,10 @@ class ServerLoad(SessionLoad):
         self._world.tasks.start(caller.name, run, switch)
 
 
-def _find_restart_pause(system: System, settings: Settings) -> int:
+def _find_restart_pause(system: System) -> int:
     """Return the seconds for which a role may still be down after the cause of its exits has gone."""
     system_class = system.__class__  # `system` may be a proxy
-    if not (settings.rules.restarts_with_backoff and issubclass(system_class, Application)):
+    if not issubclass(system_class, Application):
         return 0
     return MAX_RESTART_PAUSE if any(role.restarts for role in system_class.roles.values()) else 0
 

@@ -33,7 +33,10 @@ FILE_NOTICES: Final = (Kind.SYNC, Kind.SYNCED, Kind.CHANGE)
 
 
 class ServerNode(Node):
-    """`send` puts a segment on the network. `find_name` returns the node or client that has an address."""
+    """Its connections have their state in `transport`.
+
+    `send` puts a segment on the network. `find_name` returns the node or client that has an address.
+    """
 
     machine: ServerMachine
     assertions: ServerAssertions | None = None
@@ -44,6 +47,7 @@ class ServerNode(Node):
 
     def __init__(
         self,
+        transport: Transport,
         name: str,
         machine: ServerMachine,
         surroundings: Surroundings,
@@ -51,7 +55,9 @@ class ServerNode(Node):
         find_name: Callable[[Address], str],
     ) -> None:
         super().__init__(name, machine, (), surroundings)
-        self._send_segment, self._find_name = send, find_name
+        self._transport, self._send_segment, self._find_name = transport, send, find_name
+        self._input = bytearray()
+        """The segments and notices for its next turn."""
         self.commands = SimulatedCommands(machine, surroundings.events, surroundings.meter)
         self.is_absent = True
         """Whether the system has not started it, or has stopped it on purpose. It may then exit."""
@@ -108,9 +114,49 @@ class ServerNode(Node):
         if self._process:
             self._request_turn(self._process, self._events.now)
 
+    def receive(self, packet: Packet) -> None:
+        if self._process is None:
+            self._refuse(packet)
+        else:
+            packet.mark_received(self._events.now)
+            self.add_input(get_segment(packet), is_urgent=True)
+
+    def add_input(self, segment: Segment, *, is_urgent: bool) -> None:
+        """Pass a segment or a notice to the supervisor, in a turn of its own if it is urgent."""
+        if self._process:
+            self._input += segment.encode()
+            if is_urgent:
+                # A machine that has run ahead gets its input late anyway, so one turn can take all of it.
+                self._request_turn(self._process, max(self._events.now, self._process.time))
+
+    def kill(self, *, loses_power: bool) -> bool:
+        process = self._process
+        has_effect = super().kill(loses_power=loses_power)
+        self.commands.interrupt()
+        if process:
+            # The supervisor reports how the kernel ends each connection of the dead programs.
+            turn = self.machine.run_kernel(self._events.now, self._drain_inbox(process))
+            if not loses_power:
+                self._read_output(process, turn)
+        if loses_power:
+            self._after_output(self._transport.lose_power, self.name)
+        return has_effect
+
     def _boot(self) -> None:
+        if self._needed_starts == 1:  # no other fault keeps it down
+            self._after_output(self._transport.restore_power, self.name)
         super()._boot()
         self.request_turn()
+
+    def _take_turn(self, process: Process, time: int) -> None:
+        super()._take_turn(process, time)
+        if self.pause_faults and self._input and process is self._process:
+            self._read_output(process, self.machine.run_kernel(self._events.now, self._drain_inbox(process)))
+
+    def _drain_inbox(self, process: Process) -> bytes:
+        data = bytes(self._input)
+        self._input.clear()
+        return data
 
     def _after_output(self, action: Callable[..., None], *arguments: Any) -> None:
         """Schedule an action so that it does not overtake what the node has sent."""
@@ -143,57 +189,3 @@ class ServerNode(Node):
             # A fault of the plan may be waiting for this node's next reply to a client, or other message.
             is_reply = is_client(self._find_name(segment.destination))
             self._fire_watches(time, "reply" if is_reply else "message")
-
-
-class TcpNode(ServerNode):
-    """A node whose connections have their state in `transport`."""
-
-    def __init__(self, transport: Transport, *arguments: Any) -> None:
-        super().__init__(*arguments)
-        self._transport = transport
-        self._input = bytearray()
-        """The segments and notices for its next turn."""
-
-    def receive(self, packet: Packet) -> None:
-        if self._process is None:
-            self._refuse(packet)
-        else:
-            packet.mark_received(self._events.now)
-            self.add_input(get_segment(packet), is_urgent=True)
-
-    def add_input(self, segment: Segment, *, is_urgent: bool) -> None:
-        """Pass a segment or a notice to the supervisor, in a turn of its own if it is urgent."""
-        if self._process:
-            self._input += segment.encode()
-            if is_urgent:
-                # A machine that has run ahead gets its input late anyway, so one turn can take all of it.
-                earliest = self._process.time if self.machine.rules.saves_stops else 0
-                self._request_turn(self._process, max(self._events.now, earliest))
-
-    def kill(self, *, loses_power: bool) -> bool:
-        process = self._process
-        has_effect = super().kill(loses_power=loses_power)
-        self.commands.interrupt()
-        if process:
-            # The supervisor reports how the kernel ends each connection of the dead programs.
-            turn = self.machine.run_kernel(self._events.now, self._drain_inbox(process))
-            if not loses_power:
-                self._read_output(process, turn)
-        if loses_power:
-            self._after_output(self._transport.lose_power, self.name)
-        return has_effect
-
-    def _boot(self) -> None:
-        if self._needed_starts == 1:  # no other fault keeps it down
-            self._after_output(self._transport.restore_power, self.name)
-        super()._boot()
-
-    def _take_turn(self, process: Process, time: int) -> None:
-        super()._take_turn(process, time)
-        if self.pause_faults and self._input and process is self._process:
-            self._read_output(process, self.machine.run_kernel(self._events.now, self._drain_inbox(process)))
-
-    def _drain_inbox(self, process: Process) -> bytes:
-        data = bytes(self._input)
-        self._input.clear()
-        return data

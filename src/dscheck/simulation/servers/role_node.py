@@ -22,12 +22,12 @@ from dscheck.harness.environment import Fault
 from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Process
 from dscheck.simulation.points.messages import Conversation, mask_ids, name_file_change
-from dscheck.simulation.servers.nodes import FILE_NOTICES, KINDS_WITH_DATA, TcpNode
+from dscheck.simulation.servers.nodes import FILE_NOTICES, KINDS_WITH_DATA, ServerNode
 from dscheck.simulation.servers.segments import EPHEMERAL_PORTS, Address, Kind, Segment, get_segment
 from dscheck.simulation.trace import NodeEvent
 
 
-class RoleNode(TcpNode):
+class RoleNode(ServerNode):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         settings = self._surroundings.settings

@@ -88,7 +88,7 @@ def execute_on_servers(
     """
     plan.validate(settings)
     system = target.system_class
-    has_program = settings.rules.has_client_program and locate_class(system) is not None
+    has_program = locate_class(system) is not None
     in_program = has_program and target.begins_in_program
     while True:
         events = EventQueue(is_virtual=True, deadline=deadline)
@@ -185,8 +185,7 @@ def _set_up(
     runtime.is_set_up = True
     for node in world.servers.values():
         node.machine.sync_disk()
-        if world.settings.rules.draws_power_loss_by_plan:
-            node.power_epoch = world.events.now
+        node.power_epoch = world.events.now
     return results[0]
 
 
@@ -249,7 +248,6 @@ class _ServerExecution(Execution):
             retry_interval=_RETRY_INTERVAL,
             settle=to_nanoseconds(started.settle_seconds + load.assertions.restart_pause),
             settle_advice=advise_on_settling(system.__class__),
-            allows_backoff=settings.rules.allows_backoff,
         )
         steps = StepRunner(world, system, started.session_errors)
         nodes = SystemNodes(world, system, started.primary, steps, promotes=promotes)

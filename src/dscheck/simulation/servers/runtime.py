@@ -72,9 +72,6 @@ class SimulatedRuntime(Runtime):
         self.network = Network(0)
         self.network.hosts = [_SimulatedHost(self, number) for number in range(1, settings.nodes + 1)]
         self._ports, self._tokens = count(_FIRST_PORT), count(1)
-        self.inspects_rollbacks = settings.rules.inspects_rollbacks
-        self.has_project_environment = settings.rules.has_project_environment
-        self.restarts_with_backoff = settings.rules.restarts_with_backoff
         self.is_set_up = False
         self.has_connected = False
         """Whether code in this process has tried to connect through one of the `network`'s hosts."""
@@ -116,7 +113,7 @@ class SimulatedRuntime(Runtime):
         """After the run, find writes to the clients' copy of a node's folder that Python did not see."""
         assert self.world.client_node is not None
         machine = self.world.client_node.machine
-        if not self.has_project_environment or machine.caveats.direct_accesses:
+        if machine.caveats.direct_accesses:
             return
         changed, _ = machine.take_changes()
         for name, (mode, _, _) in changed.items():

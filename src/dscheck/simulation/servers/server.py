@@ -148,8 +148,7 @@ class SimulatedServer(Server):
         real = Program.resolve(command, {**world.machine_host.access.variables, **self._settings})
         words = [real.command[0], *map(self._locate_argument, command[1:], real.command[1:])]
         variables = {name: folder.translate(value) for name, value in real.environment.items()}
-        if world.settings.rules.reads_assertions:
-            variables.setdefault(OUTPUT_VARIABLE, f"{world.machine_host.working_folder}/../{ASSERTIONS_FILE}")
+        variables.setdefault(OUTPUT_VARIABLE, f"{world.machine_host.working_folder}/../{ASSERTIONS_FILE}")
         program = Program(tuple(map(folder.translate, words)), variables)
         has_machine = is_further or world.running_step
         if has_machine and (hidden := world.list_hidden_files(self._node_name, program)):

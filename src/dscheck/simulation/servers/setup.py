@@ -39,7 +39,6 @@ from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.points.survey import ANY_NODE
 from dscheck.simulation.recorded_check import check_run, validate_level_names, validate_model
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
-from dscheck.simulation.servers.client_program.choice import find_declared_need
 from dscheck.simulation.servers.client_program.withheld import list_withheld_variables
 from dscheck.simulation.servers.clocks import substitute_clocks
 from dscheck.simulation.servers.half_open import LAG_LEVELS, execute_with_timers
@@ -166,14 +165,6 @@ class ServerSetup(Setup):
             own["env"] = sorted(self.variables)
         return super().describe_options() | own
 
-    def list_variants(self) -> list[Setup]:
-        """Return this setup with the class in the other place, if the saved run may have had it there."""
-        system = self.system
-        is_known = system.was_in_program is not None or find_declared_need(system.system_class) is not None
-        if is_known or not self.settings.rules.has_client_program:
-            return []
-        return [replace(self, system=replace(system, was_in_program=not system.begins_in_program))]
-
     def prepare_replay(
         self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]
     ) -> Setup:
@@ -190,8 +181,6 @@ class ServerSetup(Setup):
             origin=source or relocation.apply(stored.source),
             program=program or (stored.program and relocation.apply(stored.program)),
             settings={name: relocation.apply(value) for name, value in stored.settings.items()},
-            # The program's log shows its use in a folder of release 0.5.0.
-            was_in_program=(place.folder / f"{SETUP_CLIENT}.log").is_file() or stored.was_in_program,
         )
         if not source and _FILE.fullmatch(system.source) and not parse_file_path(system.source).is_file():
             raise DscheckError(
@@ -274,8 +263,7 @@ class ServerSetup(Setup):
         if self.workload.workload_class.needs == "revisions":
             raise DscheckError(f"cannot simulate the workload {self.workload.name}: its watches need threads")
         try:
-            # The sockets of the earliest plans have no names that are unique on the real host.
-            return ServerHost(needs_isolation=not self.settings.rules.has_linux_calls), ""
+            return ServerHost(), ""
         except UnsupportedError as error:
             raise DscheckError(f"cannot simulate {self.name}: {error}; or record in real time") from error
 

@@ -47,7 +47,7 @@ class SimulatedSystem:
     promotes: bool = False
     """Whether the runs have the fault `failover`, which promotes a replica to primary."""
     was_in_program: bool | None = None
-    """In a replay, whether the saved run used the client program. Release 0.5.0 did not store that."""
+    """In a replay, whether the saved run used the client program."""
     setup_results: SetupResults = field(default_factory=dict, init=False, repr=False, compare=False)
     """What its setup commands wrote in earlier runs, so that they need not run again."""
 
@@ -66,7 +66,7 @@ class SimulatedSystem:
 
     @property
     def begins_in_program(self) -> bool:
-        """Whether a run begins in the client program, provided that the plan and the class can use it."""
+        """Whether a run begins in the client program, provided that the class can use it."""
         if (declared := find_declared_need(self.system_class)) is not None:
             return declared
         if self.was_in_program is not None:

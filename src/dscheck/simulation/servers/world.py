@@ -29,9 +29,8 @@ from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Node
 from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.client_program.node import ClientNode
-from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
 from dscheck.simulation.servers.files import list_changes
-from dscheck.simulation.servers.nodes import ServerNode, TcpNode
+from dscheck.simulation.servers.nodes import ServerNode
 from dscheck.simulation.servers.role_node import RoleNode
 from dscheck.simulation.servers.segments import (
     CLIENT_HOST,
@@ -65,11 +64,7 @@ class ServerWorld(World):
         """The program for which each node's machine was created."""
         self.running_step: Fault | None = None
         """The own step of the user's system that is in progress. Only such a step may stop servers."""
-        self.transport = (
-            Transport(self.network, events, self._deliver_in_order, self._notify)
-            if settings.rules.has_tcp_states
-            else EarlyTransport(self.network, events, self._deliver_in_order)
-        )
+        self.transport = Transport(self.network, events, self._deliver_in_order, self._notify)
         self.tasks, self.assertions = tasks, ServerAssertions(events)
         self.sessions = ExitStack()
         """Closes the clients' sessions. Only a task may use a socket, so the system's task exits it."""
@@ -84,8 +79,6 @@ class ServerWorld(World):
 
     @cached_property
     def _host_names(self) -> HostNames:
-        if not self.settings.rules.has_project_environment:
-            return ()
         return list_host_names(list(map(format_host, self._names)), self.settings.roles)
 
     def start_server(
@@ -125,18 +118,16 @@ class ServerWorld(World):
         return self.machine_host.list_hidden_files(program, self.first_programs[name])
 
     def _create_node(self, host: int, program: Program, *, has_project: bool = False) -> ServerNode:
-        if self.settings.rules.has_project_environment:  # the files that later commands are likely to need
-            program = Program((*program.command, os.getcwd(), sys.executable), program.environment)
+        # These are the files that later commands are likely to need.
+        program = Program((*program.command, os.getcwd(), sys.executable), program.environment)
         name, machine = self._names[host], self.machine_host.create_machine_for(program, ServerMachine)
         self._machines.enter_context(closing(machine)).join_network(pack_host(host))
         machine.host_names = self._host_names
         if has_project:
             machine.create_project(os.getcwd())
-        parts = name, machine, self.surroundings, self._send, self._find_name
-        node_class = RoleNode if self.surroundings.notes_events else TcpNode
-        self.servers[name] = (
-            node_class(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
-        )
+        parts = self.transport, name, machine, self.surroundings, self._send, self._find_name
+        node_class = RoleNode if self.surroundings.notes_events else ServerNode
+        self.servers[name] = node_class(*parts)
         self.servers[name].assertions = self.assertions
         self.first_programs[name], self._copied_files[name] = program, {}
         self.nodes.clear()  # keep them in the order of their names, whichever started first
@@ -194,9 +185,9 @@ class ServerWorld(World):
         """Return the name of the node or client that has an address."""
         return self._names.get(address.host) or self.client_host.get_owner(address)
 
-    def _find_node(self, address: Address) -> Node | None:
+    def _find_node(self, address: Address) -> ServerNode | None:
         host = address.host
-        return self.client_node if host == CLIENT_HOST else self.nodes.get(self._names.get(host, ""))
+        return self.client_node if host == CLIENT_HOST else self.servers.get(self._names.get(host, ""))
 
     def _send(self, segment: Segment) -> None:
         self.transport.send(self._find_name(segment.source), self._find_name(segment.destination), segment)
@@ -206,8 +197,7 @@ class ServerWorld(World):
         self.transport.receive(packet)
 
     def _notify(self, segment: Segment, *, is_urgent: bool) -> None:
-        node = self._find_node(segment.destination)
-        if isinstance(node, TcpNode):
+        if node := self._find_node(segment.destination):
             node.add_input(segment, is_urgent=is_urgent)
         elif segment.kind is Kind.ABORT:
             self.client_host.receive(Segment(Kind.RESET, segment.source, segment.destination))

@@ -9,8 +9,8 @@ the final read of a node. In reading order:
     transactions  txn-rw-register and txn-list-append
     kafka         logs with offsets
 
-A workload fails a run at once with `session.require` if a reply is malformed, and with `_require_result` if
-it is well-formed but wrong.
+A workload fails a run at once with `session.require` if a reply is malformed, and with
+`session.require_result` if it is well-formed but wrong.
 
 A workload has state, so `find_workload` returns a factory that creates one for each run:
 
@@ -71,11 +71,10 @@ class WorkloadFactory:
     def configure(self, settings: Settings) -> WorkloadFactory:
         """Return the factory for a run with these settings.
 
-        A user's workload chooses its keys and functions itself, so it gets the default settings. Only the
-        plan revision is passed on, which a saved run needs to repeat exactly.
+        A user's workload chooses its keys and functions itself, so it gets the default settings.
         """
         if self.origin not in WORKLOADS:
-            settings = Settings(revision=settings.revision)
+            settings = Settings()
         if settings == self.settings:
             return self
         return replace(self, settings=settings)

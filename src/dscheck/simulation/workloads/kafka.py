@@ -16,7 +16,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping
-from contextlib import nullcontext
 from typing import Any, ClassVar, Final
 
 from dscheck.recording.systems.system import Session
@@ -68,12 +67,11 @@ class Kafka(NodeWorkload):
         """
         ends = {key: max(offsets) for key, offsets in self._acknowledged.items()}
         positions = dict.fromkeys(ends, 0)
-        halved_at = ends if self.run_settings.rules.makes_further_reads else {}
         # `ends` never changes, so the loop is skipped if nothing was sent, and otherwise ends at the first
         # poll without new records.
         while ends:
             expects_more = any(positions[key] <= end for key, end in ends.items())
-            if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1, halved_at):
+            if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1, ends):
                 break
         if self.run_settings.records_offsets and self._committed:
             _record_committed(client, sorted(self._committed))
@@ -88,13 +86,13 @@ class Kafka(NodeWorkload):
         missing = keys = sorted(self._committed_keys[session.node] - self._omissible_keys)
         if not keys:
             return
-        with client.call("assign", keys) if self.run_settings.rules.records_assignments else nullcontext():
+        with client.call("assign", keys):
             for _ in range(_MAX_STALE_REPLIES):
                 if missing:
                     listed = _list_committed(client, keys)
                     missing = [key for key in missing if key not in listed]
             problem = f"{session.node} has acknowledged a commit of the keys {quote(missing)}"
-            self._require_result(session, not missing, problem)
+            session.require_result(not missing, problem)
 
     def _send(self, client: Client, key: str) -> None:
         session, value = get_session(client), client.next()
@@ -133,7 +131,7 @@ class Kafka(NodeWorkload):
                     default=None,
                 )
                 problem = f'no client has committed offset {skipped} of key "{key}"'
-                self._require_result(session, skipped is None, problem)
+                session.require_result(skipped is None, problem)
                 client.memory[key] = start
 
 

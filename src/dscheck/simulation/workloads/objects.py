@@ -47,7 +47,7 @@ class Echo(NodeWorkload):
             problem = '"echo" must be the same as in the request'
             # A reply that is no text breaks the protocol. Another text is a wrong result.
             session.require(isinstance(echo, str), problem)
-            self._require_result(session, echo == text, problem)
+            session.require_result(echo == text, problem)
             call.result = _encode_value(echo)
 
 
@@ -133,11 +133,6 @@ class LinKv(NodeWorkload):
             error = self._update(client, key, new, {"type": "cas", "key": key, "from": old, "to": new})
             if error is None:
                 call.result = True
-            elif not self.run_settings.rules.restates_calls and error.code in (
-                KEY_DOES_NOT_EXIST,
-                PRECONDITION_FAILED,
-            ):
-                call.result = False
             elif error.code != PRECONDITION_FAILED:
                 call.result = self._restate(client, key, error)
             else:
@@ -166,8 +161,6 @@ class LinKv(NodeWorkload):
         Any other error is raised, which records the call as failed. So is "already exists" for a key with an
         acknowledged write, since that says nothing new.
         """
-        if not self.run_settings.rules.restates_calls:
-            raise error
         if error.code == KEY_DOES_NOT_EXIST:
             cast("SimulatedRecorder", client.recorder).restate_call("read")
             return None

@@ -46,7 +46,7 @@ class GSet(NodeWorkload):
             session.require(is_integer_list(listed), f'"{field}" must be an array of integers')
             elements = set(listed or ())
             invented = min(elements - self._sent, default=None)
-            self._require_result(session, invented is None, f"no client has sent {invented}")
+            session.require_result(invented is None, f"no client has sent {invented}")
             call.result = sorted(elements)
 
 
@@ -86,8 +86,7 @@ class GCounter(NodeWorkload):
             value = session.request({"type": "read"}, "value")["value"]
             session.require(is_integer(value), '"value" must be an integer')
             # A final read is left to the history's checker, which explains a wrong value in more detail.
-            self._require_result(
-                session,
+            session.require_result(
                 client.is_final or self._least <= value <= self._greatest,
                 f"the deltas so far allow only {self._least} to {self._greatest}",
             )

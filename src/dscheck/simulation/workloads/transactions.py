@@ -66,7 +66,7 @@ class RwRegister(NodeWorkload):
     def _parse_read(self, session: NodeSession, value: Any) -> Any:
         session.require(value is None or is_integer(value), "a read must return an integer or null")
         # A 0 is well-formed, so it is reported as a wrong result.
-        self._require_result(session, value != 0, "0 is never written: a missing key must read as null")
+        session.require_result(value != 0, "0 is never written: a missing key must read as null")
         return value
 
 

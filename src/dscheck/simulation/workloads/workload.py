@@ -46,12 +46,6 @@ class NodeWorkload(Workload):
         weight = self.run_settings.read_weight
         return client.random.random() < weight / (1 + weight)
 
-    def _require_result(self, session: NodeSession, condition: bool, problem: str) -> None:
-        """Report the last reply as a wrong result, unless the condition holds."""
-        is_recorded = self.run_settings.rules.records_wrong_results
-        require = session.require_result if is_recorded else session.require
-        require(condition, problem)
-
     def _resume_used_keys(self, client: Client, batch: int = 1) -> Iterator[list[int]]:
         """Yield the keys that steps have used, in batches, for the final read.
 

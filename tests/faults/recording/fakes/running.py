@@ -15,7 +15,6 @@ from dscheck.consistency.verification import Verification
 from dscheck.harness.environment import Environment
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.harness.recovery import Recovery, RecoveryRules
-from dscheck.harness.revisions import REVISION
 from dscheck.histories.capture import recorder as capture
 from dscheck.recording.load import RealLoad
 from dscheck.recording.run import build_header
@@ -115,11 +114,9 @@ class _Clients(RealLoad):
         self._start(f"{node} at {self._clock.now}", partial(self._attempt_final_read, node, client))
 
 
-def _start_planned_clients(
-    time: _Time, system: FakeSystem, workload, header, seed: int, revision: int
-) -> ServerLoad:
+def _start_planned_clients(time: _Time, system: FakeSystem, workload, header, seed: int) -> ServerLoad:
     """Start the clients of `record --simulate`."""
-    settings = Settings(nodes=len(system.network.hosts), concurrency=CLIENTS, revision=revision)
+    settings = Settings(nodes=len(system.network.hosts), concurrency=CLIENTS)
     world = SimpleNamespace(
         settings=settings,
         transport=None,
@@ -137,9 +134,7 @@ def _start_planned_clients(
     return load
 
 
-def record(
-    system_class: type[FakeSystem], name: str, seed: int, *, simulate: bool = False, revision: int = REVISION
-) -> Verification:
+def record(system_class: type[FakeSystem], name: str, seed: int, *, simulate: bool = False) -> Verification:
     """Do what `dscheck record --verify` does. A violation that ends the run raises FindingError."""
     time, system, workload = _Time(), system_class(Path()), load_workload_class(name)(keys=4)
     system.random = Random(seed)
@@ -150,7 +145,7 @@ def record(
         time.events.advance(100 * SECOND, lambda: setup.is_done)
         header = build_header(system, workload, has_faults=False)
         if simulate:
-            load = _start_planned_clients(time, system, workload, header, seed, revision)
+            load = _start_planned_clients(time, system, workload, header, seed)
         else:
             load = _Clients(time, system, workload, header, seed)
         time.events.advance(to_nanoseconds(system.seconds))

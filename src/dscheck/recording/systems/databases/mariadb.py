@@ -23,7 +23,6 @@ from dscheck.recording.processes import (
     find_free_port,
     run_setup_command,
 )
-from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS, TransactionMonitor
 from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import MARIADB_QUOTED
@@ -399,8 +398,7 @@ class _Monitor(TransactionMonitor):
 
     def roll_back(self, cursor: Any) -> None:
         try:
-            if get_runtime().inspects_rollbacks:
-                self.is_partial |= self._has_incomplete_abort(cursor) or self._has_hidden_commit(cursor)
+            self.is_partial |= self._has_incomplete_abort(cursor) or self._has_hidden_commit(cursor)
             super().roll_back(cursor)
         except Exception:
             self._note_lost_connection()

@@ -1,8 +1,7 @@
 """Decides whether a system's class runs in the client program.
 
 A class that connects with `open_connection` runs in dscheck's own process. That saves the start of an
-interpreter in each run, and is how all classes and plans of release 0.4.0 work. The first of these decides
-where a run begins:
+interpreter in each run. The first of these decides where a run begins:
 
 1. The class's `driver`, or a built-in base class.
 2. In a replay, the place of the saved run.

@@ -28,7 +28,6 @@ from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, build_user_options, limit_starts
 from dscheck.recording.runtime import Runtime, set_default_runtime
 from dscheck.recording.systems.system import System
-from dscheck.simulation.machines.launcher import WatchedFolder
 from dscheck.simulation.servers.client_program.garbage import GarbageCollector
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
 from dscheck.simulation.servers.client_program.search_path import SEARCH_PATH_VARIABLE, CallersModules
@@ -126,36 +125,30 @@ class _Program(Runtime):
     """The runtime of all threads, and the object that dscheck calls first."""
 
     is_simulated = True
-    has_project_environment = False
 
     def __init__(self, address: str) -> None:
-        self.dscheck, self._folder = _Dscheck(self, address), WatchedFolder(os.getcwd())
+        self.dscheck, self._folder = _Dscheck(self, address), Path.cwd()
         self._contexts, self._has_servers = ExitStack(), False
 
     def adopt_environment(self, variables: Mapping[str, str], home: str) -> None:
         """Take the caller's variables and search path. XDG folders move from its `home` to the node's."""
-        gc.disable()  # until `reset_collector`
+        gc.disable()  # until `collect_by_messages`
         for name, value in variables.items():
             moves = {home: os.environ["HOME"]} if name.startswith("XDG_") else {}
             os.environ.setdefault(name, replace_paths(value, moves))
         search_path = os.environ["PYTHONPATH"] = os.environ.pop(SEARCH_PATH_VARIABLE)  # for subprocesses
         sys.meta_path.insert(sys.meta_path.index(PathFinder), CallersModules(search_path.split(os.pathsep)))
 
-    def reset_collector(self) -> None:
+    def collect_by_messages(self) -> None:
         """Make the moments of garbage collection independent of what has been allocated so far."""
         gc.freeze()
         gc.collect()
         gc.enable()
-
-    def collect_by_messages(self) -> None:
-        """Follow the rule `collects_by_messages`."""
-        self.reset_collector()
         self.dscheck.collector = GarbageCollector()
 
-    def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
-        """Import the system's class, in the user's current folder and with these variables."""
+    def load(self, module: str, name: str) -> None:
+        """Import the system's class, in the user's current folder."""
         folder, file = sys.argv[2:]
-        os.environ.update({**variables, **os.environ})
         if os.path.isdir(folder):
             os.chdir(folder)
         self._class: type[System] = getattr(
@@ -166,29 +159,11 @@ class _Program(Runtime):
         for name, value in attributes.items():
             setattr(self._class, name, value)
 
-    def import_former_modules(self) -> None:
-        """Import what came with the class in earlier releases. A later import would shift their plans."""
-        if {"dscheck.harness.environment", "dscheck.recording.workloads.workload"} & sys.modules.keys():
-            import_module("dscheck.histories.capture.recorder")
-            import_module("dscheck.histories.sources.records")
-
-    def save_stops(self) -> None:
-        """Follow the rule `saves_stops`. The supervisor then finds the folder's changes, without any stop."""
-        self.saves_stops = True
-
-    def use_project_environment(self) -> None:
-        """Follow the rule `has_project_environment`."""
-        self.has_project_environment = True
-
-    def use_restart_backoff(self) -> None:
-        """Follow the rule `restarts_with_backoff`."""
-        self.restarts_with_backoff = True
-
     def report_direct_access(self, access: str) -> None:
         self.dscheck.call_root("report_direct_access", access)
 
     def check_deletion(self, path: Path) -> None:
-        if self._has_servers and path.is_relative_to(self._folder.path):
+        if self._has_servers and path.is_relative_to(self._folder):
             self.dscheck.call_root("check_deletion", path)
 
     def start(
@@ -213,10 +188,10 @@ class _Program(Runtime):
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
-        yield Path(self._folder.path)
+        yield self._folder
 
     def read_version(self, program: Path, read: Callable[[Path], str]) -> str:
-        return str(self.dscheck.call_root("read_version", program)) if self.saves_stops else read(program)
+        return str(self.dscheck.call_root("read_version", program))
 
     def choose_server_class(self, requested: type) -> type:
         if requested is not Server:
@@ -226,7 +201,7 @@ class _Program(Runtime):
     def call_server(self, server: Any, name: str, /, *arguments: Any, **options: Any) -> Any:
         """Call a method of a server in dscheck's process, which first gets the changes to the folder."""
         if name not in _READING_METHODS:
-            self._send_folder()
+            self.dscheck.call_root("fetch_folder")
         self._has_servers |= name == "start"
         return self.dscheck.call_root("call_server", server, name, arguments, options)
 
@@ -240,18 +215,10 @@ class _Program(Runtime):
                         command.words, stdout=output, stderr=output, timeout=seconds, **options
                     )
                 return None
-            self._send_folder()
+            self.dscheck.call_root("fetch_folder")
             status, error_output = self.dscheck.call_root("run_setup_command", *command, seconds)
             output.write(error_output)
-        if not self.saves_stops:
-            self._folder.refresh()  # dscheck has copied the command's results into it
         return cast("int | None", status)
-
-    def _send_folder(self) -> None:
-        if self.saves_stops:
-            self.dscheck.call_root("fetch_folder")
-        elif any(changes := self._folder.take_changes()):
-            self.dscheck.call_root("update_folder", *changes)
 
 
 class _ForwardingServer(Server):

@@ -22,7 +22,7 @@ from dscheck.simulation.servers.client_program.proxies import (
     encode_frame,
     take_frames,
 )
-from dscheck.simulation.servers.nodes import TcpNode
+from dscheck.simulation.servers.nodes import ServerNode
 from dscheck.simulation.servers.segments import Address, Kind, Segment
 from dscheck.simulation.servers.tasks import Task, Tasks
 
@@ -69,9 +69,8 @@ class ProgramPeer(Peer):
         """By their numbers. The one that was used last comes last."""
         self._by_task: dict[Task, _TaskChannel] = {}
         self._connecting: Task | None = None
-        self.keeps_constants = False
-        """Whether it requests each of the `_CONSTANT_MEMBERS` only once. Each call would need two."""
         self._constants: dict[tuple[object, str], Any] = {}
+        """The `_CONSTANT_MEMBERS` that it has requested. Each call would otherwise need two requests."""
 
     def request(self, kind: str, *arguments: Any) -> Any:
         target, name, *rest = arguments
@@ -81,7 +80,7 @@ class ProgramPeer(Peer):
 
     def _request_or_recall(self, kind: str, *arguments: Any) -> Any:
         target, name, *_ = arguments
-        if not (self.keeps_constants and name in _CONSTANT_MEMBERS and target.__class__ is LibrarySession):
+        if not (name in _CONSTANT_MEMBERS and target.__class__ is LibrarySession):
             return super().request(kind, *arguments)
         result = self._constants.get((target, name)) or super().request(kind, *arguments)
         if isinstance(result, tuple | nullcontext):
@@ -133,7 +132,7 @@ class ProgramPeer(Peer):
         return task.client if task else SETUP_CLIENT
 
 
-class ClientNode(TcpNode):
+class ClientNode(ServerNode):
     """The clients' host. No fault affects it. `root` is the object that the program calls first."""
 
     def __init__(

@@ -15,12 +15,11 @@ from dscheck.common.launching.access import inherit_variables
 from dscheck.common.option_names import current_formatter, format_flag
 from dscheck.harness.plan import SECOND
 from dscheck.harness.relocation import replace_paths
-from dscheck.harness.revisions import Rules
 from dscheck.recording.processes import Server
 from dscheck.recording.systems.programs import read_version
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.machines.server import Entry, User, replace_path
+from dscheck.simulation.machines.server import Entry, replace_path
 from dscheck.simulation.servers.client_program.choice import locate_class
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST, is_plain
@@ -47,25 +46,14 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
     with runtime.create_folder() as folder:
         folder.chmod(0o755)  # a setup command may run as another user
         runtime.folder.defers_results = True
-        rules = world.settings.rules
-        program = _build_program(place.file, rules, is_isolated=world.machine_host.is_isolated)
+        program = _build_program(place.file, is_isolated=world.machine_host.is_isolated)
         node = world.start_client_program(program, _Services(runtime))
         variables = inherit_variables() | dict(world.machine_host.access.variables)
-        if rules.fixes_imports:
-            node.peer.call_root("adopt_environment", variables, os.path.expanduser("~"))
-            world.tasks.wait(_LOAD_TIME - world.events.now % _LOAD_TIME)
-        node.peer.call_root("load", place.module, place.name, {} if rules.fixes_imports else variables)
+        node.peer.call_root("adopt_environment", variables, os.path.expanduser("~"))
+        world.tasks.wait(_LOAD_TIME - world.events.now % _LOAD_TIME)
+        node.peer.call_root("load", place.module, place.name)
         if not isinstance(target.origin, str):
             node.peer.call_root("set_attributes", _list_attributes(target.system_class))
-        if rules.saves_stops:
-            node.peer.call_root("save_stops")
-            node.peer.keeps_constants = True
-        else:
-            node.peer.call_root("import_former_modules")
-        if rules.has_project_environment:
-            node.peer.call_root("use_project_environment")
-        if rules.restarts_with_backoff:
-            node.peer.call_root("use_restart_backoff")
         # The time that loading takes depends on how the class was named, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
@@ -76,10 +64,7 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
             target.list_options(syncs=syncs),
         )
         started = node.peer.call_root("start", *options, current_formatter() is format_flag)
-        if rules.collects_by_messages:
-            node.peer.call_root("collect_by_messages")
-        elif rules.fixes_imports:
-            node.peer.call_root("reset_collector")
+        node.peer.call_root("collect_by_messages")
         yield started.__enter__()
 
 
@@ -91,7 +76,7 @@ def _list_attributes(system: type[System]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if is_plain(value)}
 
 
-def _build_program(file: str | None, rules: Rules, *, is_isolated: bool) -> Program:
+def _build_program(file: str | None, *, is_isolated: bool) -> Program:
     """Paths go into the command, which keeps them visible in /tmp, and lets a replay relocate them."""
     command = [
         sys.executable,
@@ -104,10 +89,9 @@ def _build_program(file: str | None, rules: Rules, *, is_isolated: bool) -> Prog
         os.getcwd(),
         file or "",
     ]
-    variables = {"PYTHONPATH": os.pathsep.join(dict.fromkeys(map(os.path.abspath, sys.path)))}
-    if rules.fixes_imports:
-        own = f"{Path(os.__file__).parent}{os.pathsep}{Path(__file__).parents[4]}"  # Python's and dscheck's
-        variables = {"PYTHONPATH": own, SEARCH_PATH_VARIABLE: variables["PYTHONPATH"]}
+    own = f"{Path(os.__file__).parent}{os.pathsep}{Path(__file__).parents[4]}"  # Python's and dscheck's
+    search_path = os.pathsep.join(dict.fromkeys(map(os.path.abspath, sys.path)))
+    variables = {"PYTHONPATH": own, SEARCH_PATH_VARIABLE: search_path}
     temporary = {"TMPDIR": "/tmp"} if is_isolated else {}  # otherwise it gets the machine's folder
     return Program.resolve(command, variables | temporary)
 
@@ -156,10 +140,9 @@ class _Services:
             return status, b"" if status == 0 else log.read()
 
     def fetch_folder(self) -> None:
-        self.update_folder(*self._node.machine.take_changes())
-
-    def update_folder(self, changed: Mapping[str, tuple[int, bytes, User]], removed: Sequence[str]) -> None:
+        """Copy the program's changes to the system's folder. Its supervisor finds them without a stop."""
         folder, machine = self._runtime.folder, self._node.machine
+        changed, removed = machine.take_changes()
         folder.remove(removed)
         for name, (mode, content, owner) in changed.items():
             entry = Entry(mode, replace_path(content, machine.own_folder, machine.common_folder))
