@@ -13,14 +13,14 @@ from typing import Final
 from benchmarks.process import BenchmarkError, call, read_cpu_seconds
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND
-from dscheck.simulation.checking import check_run
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.plan import draw_plan
-from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.verdict.checking import check_run
 
 TOOLS: Final = {"go": "go", "rust": "rustc", "python": sys.executable, "node": "node", "java": "javac"}
 """The compiler or interpreter of each language."""

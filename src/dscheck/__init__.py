@@ -93,7 +93,7 @@ if TYPE_CHECKING:
     from dscheck.histories.reading import read
     from dscheck.simulation.crash.crash import crash
     from dscheck.simulation.crash.result import CrashTest
-    from dscheck.simulation.rpc import RpcError
+    from dscheck.simulation.execution.rpc import RpcError
     from dscheck.simulation.search.result import Simulation
     from dscheck.simulation.search.simulate import simulate
     from dscheck.simulation.servers.simulate import simulate_system
@@ -228,7 +228,7 @@ __getattr__, __dir__ = export_lazily(
         "histories.reading": ["read"],
         "simulation.crash.crash": ["crash"],
         "simulation.crash.result": ["CrashTest"],
-        "simulation.rpc": ["RpcError"],
+        "simulation.execution.rpc": ["RpcError"],
         "simulation.search.result": ["Simulation"],
         "simulation.search.simulate": ["simulate"],
         "simulation.servers.simulate": ["simulate_system"],

@@ -101,7 +101,7 @@ assert verify(run.record(Path("run"), print)).verdict is not Verdict.VIOLATED
 """
 SIMULATION = """
 import os, sys
-from dscheck.simulation.workloads.objects import Echo
+from dscheck.simulation.execution.workloads.objects import Echo
 
 class MyEcho(Echo):
     pass

@@ -22,7 +22,7 @@ from dscheck.harness.plan import PLAN_FILE
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
 from dscheck.recording.systems import SYSTEMS, load_system_class
-from dscheck.simulation.recorded_check import Claim, check_claim, find_consistency_name
+from dscheck.simulation.verdict.recorded_check import Claim, check_claim, find_consistency_name
 
 
 def check_folder(folder: Path, request: Request, on_read: Callable[[History], None]) -> Verification:

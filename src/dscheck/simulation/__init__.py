@@ -1,33 +1,20 @@
-"""Deterministic simulation of node programs that exchange JSON lines in Maelstrom's protocol.
+"""Runs unmodified programs in simulated time, with faults. See also docs/design/fault-testing.md#simulation.
 
-A run is decided by its settings and its plan. See also docs/design/fault-testing.md#simulation.
-In reading order:
+Three commands have their entry points here:
 
-    settings, trace   the input of a run, and its record
-    search/           the entry point: runs the seeds, shrinks the first failure, and reports
-    What a seed runs:
-      shapes, plan    draw the size of the run, and its calls
-      rules, styles   fault rules, and their combinations from which a seed draws
-      catch_up        the one style whose faults are drawn in advance
-      points/         aims the faults of an application instead, in most runs
-      rounds          follows the rules during the run; `traffic` notices their causes
-    Its execution:
-      run             executes a plan on one queue of `events`
-      world           connects the participants by the `network`, in `envelopes`
-      nodes           gives each program its turns; `node_setup` initialises it, with `topologies`
-      machines/       the processes, clock and disk of a node
-      services        the stores that the simulation offers to the nodes
-      faults          the effects of faults, with `disk_errors`
-      load, clients   the clients, as the harness drives them, and their steps, which are `coroutines`
-      workloads/      what the clients do, through `rpc`; the `recorder` keeps their history
-      requests        which nodes owe an answer
-      limits          the limits on messages and output
-    Its verdict:
-      checking        checks a run at its `levels`, and corrects that for its `final_reads`
-      recorded_check  the same for a run of `record`, real or simulated
-      diagram/        draws a run
-    servers/          real servers in the place of node programs, for `record --simulate`
-    crash/            one command on one machine, with a fault at each of its file operations
+    search/     `simulate`: node programs that exchange JSON lines in Maelstrom's protocol. It runs the seeds,
+                shrinks the first failure, and saves and replays it.
+    servers/    `record --simulate`: the same search, with real servers in the place of node programs
+    crash/      `crash`: one command on one machine, with a fault at each of its file operations
+
+All three run their programs on `machines/`, which have the processes, the clock and the disk of a node. The
+first two also share the stages of a run, which is decided by its settings and its plan:
+
+    settings    its options
+    drawing/    draws the plan from a seed
+    execution/  executes the plan, on one queue of `events`
+    trace       the record of that
+    verdict/    checks the record, and draws its diagram
 
 Times are in nanoseconds. `dscheck.harness` defines the terms of plans, faults and recovery. Other terms:
 

@@ -22,9 +22,12 @@ from typing import Final
 from dscheck.common.account import Doubt
 from dscheck.common.option_names import format_option
 from dscheck.harness.environment import Clock
-from dscheck.harness.plan import MILLISECOND, SECOND
+from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND
 from dscheck.simulation.trace import Failure, Limit, RunEnded
 
+MIN_LOOKAHEAD: Final = 200 * MICROSECOND
+MAX_LOOKAHEAD: Final = 10 * MILLISECOND
+"""The most that a turn may run ahead of the run's clock."""
 _MAX_LAG_SECONDS: Final = 0.05
 """In real time, a run that has fallen further behind than this does not catch up."""
 _WINDOW: Final = 50 * MILLISECOND

@@ -16,8 +16,8 @@ from dscheck.recording import Application, NoEffect, Role, Session, open_connect
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.systems import load_system_class
 from dscheck.recording.workloads.workload import Client, Progress
-from dscheck.simulation.recorder import SimulatedRecorder
-from dscheck.simulation.rpc import DefiniteError, NodeSession, Reply
+from dscheck.simulation.execution.recorder import SimulatedRecorder
+from dscheck.simulation.execution.rpc import DefiniteError, NodeSession, Reply
 
 
 @pytest.fixture(autouse=True)

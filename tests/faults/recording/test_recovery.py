@@ -27,8 +27,8 @@ from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.system import NoEffect, NotLeader
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Client
-from dscheck.simulation import recorded_check
-from dscheck.simulation.recorded_check import check_run
+from dscheck.simulation.verdict import recorded_check
+from dscheck.simulation.verdict.recorded_check import check_run
 from faults.recording.available import SQL_WORKLOADS
 from faults.recording.conftest import TIMEOUT_SECONDS
 from support.command import dscheck

@@ -11,8 +11,8 @@ import pytest
 
 from dscheck import Verdict
 from dscheck.recording.systems import load_system_class
-from dscheck.simulation import recorded_check
-from dscheck.simulation.recorded_check import check_run
+from dscheck.simulation.verdict import recorded_check
+from dscheck.simulation.verdict.recorded_check import check_run
 from history_checker.consistency.builders import build_sequential
 from support.command import dscheck
 from support.fast_clock import speed_up_clock

@@ -23,7 +23,7 @@ from dscheck.recording.systems.system import Session
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.objects import CompareAndSet
 from dscheck.recording.workloads.workload import Client, Progress
-from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.execution.recorder import SimulatedRecorder
 from faults.recording.available import SQL_WORKLOADS, system_param
 
 UrlLookup = Callable[[str], str]

@@ -8,7 +8,7 @@ from copy import deepcopy
 from itertools import count
 from typing import Any
 
-from dscheck.simulation.rpc import Body
+from dscheck.simulation.execution.rpc import Body
 from faults.simulation.servers import Server
 
 Deferred = Callable[[], Body]

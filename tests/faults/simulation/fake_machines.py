@@ -7,10 +7,10 @@ from collections import deque
 from typing import Any
 
 from dscheck.harness.plan import Plan, Step
+from dscheck.simulation.execution.run import Run, execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
-from dscheck.simulation.run import Run, execute
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
 
 Json = dict[str, Any]
 

@@ -17,12 +17,12 @@ from typing import Any, cast
 from dscheck.common.account import Account
 from dscheck.harness.account import count_outcomes
 from dscheck.recording.workloads.workload import Workload
-from dscheck.simulation.checking import RunCheck, check_run
-from dscheck.simulation.clients import Clients
-from dscheck.simulation.rpc import Body
-from dscheck.simulation.services import Services
+from dscheck.simulation.execution.clients import Clients
+from dscheck.simulation.execution.rpc import Body
+from dscheck.simulation.execution.services import Services
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.verdict.checking import RunCheck, check_run
 from faults.simulation.fake_machines import Echo, Json
 
 NODES = ("n0", "n1")

@@ -16,8 +16,8 @@ import pytest
 from dscheck import DscheckError, Verdict, simulate, simulate_system
 from dscheck.recording import Application, NoEffect, Role, Workload
 from dscheck.recording.systems.library import list_assumptions
+from dscheck.simulation.drawing.plan import draw_plan
 from dscheck.simulation.machines.supervised import SupervisedMachine
-from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.settings import Settings
 from faults.recording.available import require_network, system_param
 from support.command import dscheck

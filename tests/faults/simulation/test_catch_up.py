@@ -6,7 +6,7 @@ import pytest
 
 from dscheck import Verdict, simulate_system
 from dscheck.harness.plan import SECOND, CallStep, FaultStep
-from dscheck.simulation.plan import draw_plan
+from dscheck.simulation.drawing.plan import draw_plan
 from dscheck.simulation.settings import Settings
 from faults.recording.available import system_param
 

@@ -14,9 +14,9 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.harness.account import count_outcomes
 from dscheck.recording.workloads.transactions import Append
-from dscheck.simulation.clients import Clients
-from dscheck.simulation.rpc import MalformedReplyError
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.execution.clients import Clients
+from dscheck.simulation.execution.rpc import MalformedReplyError
+from dscheck.simulation.execution.workloads import find_workload
 from faults.simulation.servers import NODES, Exchange, Server, make_unreliable
 
 OWN_WORKLOAD = """from contextlib import suppress

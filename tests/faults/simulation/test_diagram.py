@@ -12,12 +12,12 @@ import pytest
 
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep
-from dscheck.simulation.checking import check_run
-from dscheck.simulation.diagram import draw_sequence_diagram
-from dscheck.simulation.diagram.selection import MAX_EVENTS
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.machine import Chunk
 from dscheck.simulation.trace import Failure, Fate, Message, Run
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.verdict.checking import check_run
+from dscheck.simulation.verdict.diagram import draw_sequence_diagram
+from dscheck.simulation.verdict.diagram.selection import MAX_EVENTS
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 
 

@@ -11,11 +11,11 @@ import pytest
 
 from dscheck import DscheckError, Simulation, Verdict, simulate
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.machine import ErrorRates, Turn
-from dscheck.simulation.plan import draw_plan
-from dscheck.simulation.run import execute
 from dscheck.simulation.settings import FAULT_KINDS, Settings
-from dscheck.simulation.workloads import find_workload
 from faults.simulation.fake_machines import Echo, FakeHost, FakeMachine, Json
 from faults.simulation.test_power_loss import FOREVER, open_host, python
 from support.command import dscheck

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from dscheck import Simulation, Verdict, simulate, verify
+from dscheck.simulation.execution.workloads.objects import Echo as EchoWorkload
 from dscheck.simulation.search import trial
-from dscheck.simulation.workloads.objects import Echo as EchoWorkload
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 
 pytestmark = pytest.mark.slow

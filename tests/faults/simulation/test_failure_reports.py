@@ -14,10 +14,10 @@ import pytest
 from dscheck import Simulation, simulate, verify
 from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
-from dscheck.simulation.checking import RunCheck, conclude_check
 from dscheck.simulation.search import tally, trial
 from dscheck.simulation.search.result import build_result, render_junit
 from dscheck.simulation.search.starting import quote_lines
+from dscheck.simulation.verdict.checking import RunCheck, conclude_check
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 from history_checker.consistency.builders import build_sequential
 

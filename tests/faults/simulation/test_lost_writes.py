@@ -6,10 +6,10 @@ import pytest
 
 from dscheck.common.limits import Budget, Limits
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.trial import Runner, Setup, Trial
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 from faults.simulation.servers import Server
 

@@ -8,8 +8,8 @@ import pytest
 from dscheck import Verdict, simulate_system
 from dscheck.common.limits import Budget, Limits
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
-from dscheck.simulation.points.coverage import Coverage
-from dscheck.simulation.points.episodes import AimedPlan, size_run
+from dscheck.simulation.drawing.points.coverage import Coverage
+from dscheck.simulation.drawing.points.episodes import AimedPlan, size_run
 from dscheck.simulation.search.trial import open_runner
 from support.command import dscheck
 

@@ -11,15 +11,15 @@ from dscheck import Verdict, simulate_system
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.stored import StoredFileError
 from dscheck.harness.plan import ONE_CONNECTION, SECOND, CallStep, FaultStep, Plan
-from dscheck.simulation.plan import draw_plan
-from dscheck.simulation.points.aiming import Aiming
-from dscheck.simulation.points.aims import Aim, sort_aims, sort_by_difference
-from dscheck.simulation.points.coverage import Hit
-from dscheck.simulation.points.discovery import Discovery, Novelty
-from dscheck.simulation.points.episodes import AimedPlan, size_run
-from dscheck.simulation.points.follow_ups import Feedback
-from dscheck.simulation.points.messages import Conversation
-from dscheck.simulation.points.survey import ANY_NODE, Point, Survey
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.drawing.points.aiming import Aiming
+from dscheck.simulation.drawing.points.aims import Aim, sort_aims, sort_by_difference
+from dscheck.simulation.drawing.points.coverage import Hit
+from dscheck.simulation.drawing.points.discovery import Discovery, Novelty
+from dscheck.simulation.drawing.points.episodes import AimedPlan, size_run
+from dscheck.simulation.drawing.points.follow_ups import Feedback
+from dscheck.simulation.drawing.points.messages import Conversation
+from dscheck.simulation.drawing.points.survey import ANY_NODE, Point, Survey
 from dscheck.simulation.search.series import Seeds
 from dscheck.simulation.search.trial import open_runner
 from dscheck.simulation.settings import Settings

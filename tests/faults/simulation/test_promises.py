@@ -12,12 +12,12 @@ from typing import NamedTuple
 import pytest
 
 from dscheck.common.verdict import Verdict
-from dscheck.simulation.checking import RunCheck, check_run
-from dscheck.simulation.plan import draw_plan
-from dscheck.simulation.run import execute
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.drawing.shapes import draw_shape
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import WORKLOADS, find_workload
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.shapes import draw_shape
-from dscheck.simulation.workloads import WORKLOADS, find_workload
+from dscheck.simulation.verdict.checking import RunCheck, check_run
 from faults.simulation import broken_servers as broken
 from faults.simulation.broken_servers import (
     Flaw,

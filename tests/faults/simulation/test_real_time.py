@@ -15,11 +15,11 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.launching.supervisor import parent_of
 from dscheck.harness.plan import MILLISECOND, SECOND, FaultStep, Plan
 from dscheck.recording.processes import wait_until
+from dscheck.simulation.execution.run import Run, execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
-from dscheck.simulation.run import Run, execute
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
 
 pytestmark = pytest.mark.slow
 

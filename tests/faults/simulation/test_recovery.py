@@ -6,8 +6,8 @@ import pytest
 
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND, CallStep, FaultStep
-from dscheck.simulation.checking import check_run
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.execution.workloads import find_workload
+from dscheck.simulation.verdict.checking import check_run
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 from faults.simulation.test_run import CALL, Gossip
 

@@ -12,17 +12,17 @@ import pytest
 from dscheck import DscheckError
 from dscheck.harness.plan import MILLISECOND as MS
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
-from dscheck.simulation.faults import _list_links
+from dscheck.simulation.drawing.plan import draw_plan, vary_plan
+from dscheck.simulation.drawing.rules import Action, FaultRule
+from dscheck.simulation.drawing.styles import _restart_the_bridge, choose_style
+from dscheck.simulation.execution.faults import _list_links
+from dscheck.simulation.execution.network import classify_message
+from dscheck.simulation.execution.run import Run, execute
+from dscheck.simulation.execution.traffic import Traffic
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.machine import Turn
-from dscheck.simulation.network import classify_message
-from dscheck.simulation.plan import draw_plan, vary_plan
-from dscheck.simulation.rules import Action, FaultRule
-from dscheck.simulation.run import Run, execute
 from dscheck.simulation.settings import FAULT_KINDS, FAULTS, Settings
-from dscheck.simulation.styles import _restart_the_bridge, choose_style
 from dscheck.simulation.trace import Message
-from dscheck.simulation.traffic import Traffic
-from dscheck.simulation.workloads import find_workload
 from faults.simulation.fake_machines import Echo, FakeHost, FakeMachine, Json
 
 

@@ -10,12 +10,12 @@ import pytest
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import MILLISECOND as MS
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan, Trigger
-from dscheck.simulation.checking import check_run
-from dscheck.simulation.plan import draw_plan
-from dscheck.simulation.run import Run, execute
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.execution.run import Run, execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.settings import FAULT_KINDS, Settings
 from dscheck.simulation.trace import Message
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.verdict.checking import check_run
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 
 ALL = ("n0", "n1", "n2")

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from dscheck import DscheckError
-from dscheck.simulation import network
 from dscheck.simulation.events import EventQueue
+from dscheck.simulation.execution import network
 from dscheck.simulation.servers.segments import Address, Kind, Segment, build_envelope
 from dscheck.simulation.settings import Settings
 from faults.simulation.test_servers import Sets, simulate, supervised, with_mode

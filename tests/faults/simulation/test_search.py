@@ -15,8 +15,10 @@ from dscheck.common.cluster import Cluster
 from dscheck.common.limits import LimitReached
 from dscheck.harness.plan import MILLISECOND as MS
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, get_fault_kind
+from dscheck.simulation.drawing.plan import draw_plan
+from dscheck.simulation.drawing.shapes import draw_shape
+from dscheck.simulation.drawing.styles import draw_rules
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.search import trial
 from dscheck.simulation.search.features import Occurrence, find_features
 from dscheck.simulation.search.folder import read_run
@@ -25,8 +27,6 @@ from dscheck.simulation.search.seeds import Summaries, search_seeds
 from dscheck.simulation.search.series import Parent, Seeds, find_cheap_start
 from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.settings import FAULT_KINDS, Settings
-from dscheck.simulation.shapes import draw_shape
-from dscheck.simulation.styles import draw_rules
 from faults.simulation.fake_machines import Echo, FakeHost, Json
 from faults.simulation.test_rounds import Elects
 from support.command import dscheck

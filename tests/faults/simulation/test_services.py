@@ -9,8 +9,8 @@ import pytest
 
 from dscheck import verify
 from dscheck.common.verdict import Verdict
-from dscheck.simulation.rpc import Body
-from dscheck.simulation.services import Services
+from dscheck.simulation.execution.rpc import Body
+from dscheck.simulation.execution.services import Services
 
 
 class Store:

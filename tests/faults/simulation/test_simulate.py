@@ -19,12 +19,12 @@ from dscheck import DscheckError, Simulation, Verdict, simulate
 from dscheck.common.cluster import Cluster
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.harness.plan import CallStep, FaultStep
-from dscheck.simulation.run import execute
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.services import Services
 from dscheck.simulation.search import trial
 from dscheck.simulation.search.seeds import Summaries, search_seeds
 from dscheck.simulation.search.series import Seeds
 from dscheck.simulation.search.tally import Summary, Tally
-from dscheck.simulation.services import Services
 from dscheck.simulation.settings import Settings
 from faults.simulation.fake_machines import Echo, FakeHost, FakeMachine, Json
 from faults.simulation.test_concurrency import Serial

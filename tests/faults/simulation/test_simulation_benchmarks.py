@@ -12,8 +12,8 @@ import pytest
 
 from dscheck import Verdict
 from dscheck.harness.plan import SECOND
+from dscheck.simulation.execution.workloads import WORKLOADS
 from dscheck.simulation.settings import FAULT_KINDS, Settings
-from dscheck.simulation.workloads import WORKLOADS
 from support.source_tree import ROOT
 
 with pytest.MonkeyPatch.context() as patch:

@@ -10,10 +10,10 @@ import pytest
 from dscheck import Verdict, simulate_system
 from dscheck.harness.plan import SECOND, FaultStep
 from dscheck.recording import JsonLinesSystem
+from dscheck.simulation.drawing.styles import draw_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.styles import draw_rules
 from support.command import dscheck
 
 supervised = pytest.mark.usefixtures("needs_supervisor")

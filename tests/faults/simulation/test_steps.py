@@ -18,13 +18,13 @@ from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
 from dscheck.recording import Run, Server, sleep, step
 from dscheck.recording.steps import list_steps
 from dscheck.recording.workloads.objects import Elements
-from dscheck.simulation.checking import conclude_check
+from dscheck.simulation.drawing.styles import draw_rules
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.styles import draw_rules
 from dscheck.simulation.trace import Run as SimulatedRun
+from dscheck.simulation.verdict.checking import conclude_check
 from faults.simulation import stepping_system
 from faults.simulation.stepping_system import Stepping
 from support.command import dscheck

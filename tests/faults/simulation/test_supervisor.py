@@ -14,13 +14,13 @@ import pytest
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import CallStep, FaultStep, Plan
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines import launcher, supervised
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.run import execute
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dscheck.common.errors import DscheckError
-from dscheck.simulation.topologies import TOPOLOGIES, build_topology
+from dscheck.simulation.execution.topologies import TOPOLOGIES, build_topology
 
 
 @pytest.mark.parametrize(

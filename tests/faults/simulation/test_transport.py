@@ -10,7 +10,7 @@ import pytest
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.events import EventQueue, RandomStream
-from dscheck.simulation.network import LinkFault, Network, Packet
+from dscheck.simulation.execution.network import LinkFault, Network, Packet
 from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment
 from dscheck.simulation.servers.transport import Transport
 from dscheck.simulation.settings import Settings

@@ -11,11 +11,11 @@ from contextlib import closing
 import pytest
 
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.run import execute
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.workloads import find_workload
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("needs_supervisor")]
 

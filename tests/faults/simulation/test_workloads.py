@@ -13,11 +13,11 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import MILLISECOND, CallStep
-from dscheck.simulation.checking import check_run, conclude_check
-from dscheck.simulation.levels import resolve_levels
-from dscheck.simulation.rpc import Body, MalformedReplyError, NodeSession, Reply, WrongResultError
+from dscheck.simulation.execution.rpc import Body, MalformedReplyError, NodeSession, Reply, WrongResultError
+from dscheck.simulation.execution.workloads import WORKLOADS, find_workload
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WORKLOADS, find_workload
+from dscheck.simulation.verdict.checking import check_run, conclude_check
+from dscheck.simulation.verdict.levels import resolve_levels
 from faults.simulation.fake_machines import FakeHost
 from faults.simulation.servers import (
     Exchange,

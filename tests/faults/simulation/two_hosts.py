@@ -18,8 +18,8 @@ from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND
 from dscheck.recording.runtime import Runtime
 from dscheck.simulation.events import EventQueue, RandomStream
+from dscheck.simulation.execution.network import LinkFault
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.network import LinkFault
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.segments import Address, pack_host

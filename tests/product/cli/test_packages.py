@@ -15,7 +15,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.jobs import Sources, temporary_imports
 from dscheck.common.mappings import load_mapping
 from dscheck.recording import load_workload_class, resolve_system
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.execution.workloads import find_workload
 from support.command import dscheck
 
 MODEL = """

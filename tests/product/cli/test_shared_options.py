@@ -17,8 +17,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.options import Option
 from dscheck.consistency.definitions.isolation_levels import ELLE_NAMES
 from dscheck.consistency.levels import ALIASES, resolve, split_levels
-from dscheck.simulation.levels import choose_levels
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.execution.workloads import find_workload
+from dscheck.simulation.verdict.levels import choose_levels
 from support.command import dscheck
 
 HOMONYMS = {("new", "--from"), ("models", "--search"), ("replay", "--model"), ("conform", "--itf")}

@@ -418,7 +418,7 @@ def _prepare_check(run: Run, options: Mapping[str, Any]) -> Callable[[Path, str]
     workload's, if there are any.
     """
     from dscheck.consistency.levels import split_levels  # lazily: the checkers load slowly
-    from dscheck.simulation.recorded_check import (
+    from dscheck.simulation.verdict.recorded_check import (
         check_run,
         validate_level_names,
         validate_model,

@@ -28,13 +28,13 @@ from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import OptionError
 from dscheck.common.shared_options import INTO, VERBOSE
 from dscheck.common.spelling import suggest
+from dscheck.simulation.execution.workloads import WORKLOADS
 from dscheck.simulation.search.folder import save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_option
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.result import Simulation
 from dscheck.simulation.search.simulate import simulate as simulate_program
 from dscheck.simulation.settings import FAULTS
-from dscheck.simulation.workloads import WORKLOADS
 
 _outputs: Final = Outputs(
     Output(shared_options.HTML, HTML),

@@ -42,13 +42,13 @@ from dscheck.common.stored import Format
 from dscheck.common.version import version
 from dscheck.harness.plan import CallStep, FaultStep
 from dscheck.recording.assertions.results import AssertionCounts, Label
+from dscheck.simulation.drawing.points.aims import Aim
+from dscheck.simulation.drawing.points.coverage import Coverage, Hit
+from dscheck.simulation.drawing.points.discovery import Discovery, Novelty
+from dscheck.simulation.drawing.points.follow_ups import Feedback
+from dscheck.simulation.drawing.points.survey import Point
+from dscheck.simulation.drawing.rules import Action, FaultRule, OpenPlan
 from dscheck.simulation.machines.machine import Caveats
-from dscheck.simulation.points.aims import Aim
-from dscheck.simulation.points.coverage import Coverage, Hit
-from dscheck.simulation.points.discovery import Discovery, Novelty
-from dscheck.simulation.points.follow_ups import Feedback
-from dscheck.simulation.points.survey import Point
-from dscheck.simulation.rules import Action, FaultRule, OpenPlan
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.features import Occurrence
 from dscheck.simulation.search.host_files import find_changed_file, hash_files, list_sources

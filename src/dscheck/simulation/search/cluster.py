@@ -30,12 +30,12 @@ from dscheck.common.option_names import (
     format_keyword,
     use_formatter,
 )
+from dscheck.simulation.execution.workloads import WorkloadFactory
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.seeds import Summaries, run_draft
 from dscheck.simulation.search.series import Draft, Seeds
 from dscheck.simulation.search.tally import Summary
 from dscheck.simulation.search.trial import Runner, Setup, open_runner
-from dscheck.simulation.workloads import WorkloadFactory
 
 _BATCH_SEEDS: Final = 8
 """The seeds in one batch. Each batch has a fixed cost, since it carries the files and opens a runner."""

@@ -23,8 +23,8 @@ from dscheck.common.redaction import mask, mask_json
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
 from dscheck.harness.plan import SECOND
+from dscheck.simulation.execution.nodes import KEPT_LOG_BYTES
 from dscheck.simulation.machines.machine import Chunk
-from dscheck.simulation.nodes import KEPT_LOG_BYTES
 from dscheck.simulation.trace import Run
 
 Kind = Literal["system call", "log line", "message", "delivery", "operation"]

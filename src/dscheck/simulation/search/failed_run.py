@@ -21,14 +21,14 @@ from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
 from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.role_process import list_exited_logs
-from dscheck.simulation.points.coverage import describe_fault
-from dscheck.simulation.rpc import quote
+from dscheck.simulation.drawing.points.coverage import describe_fault
+from dscheck.simulation.execution.rpc import quote
+from dscheck.simulation.execution.workloads import WorkloadFactory
 from dscheck.simulation.search.starting import quote_end, quote_log
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.search.witness import find_failure_time, list_witness_rows, list_witness_times
 from dscheck.simulation.settings import RESTARTS
 from dscheck.simulation.trace import Run, list_struck_kinds
-from dscheck.simulation.workloads import WorkloadFactory
 
 _SHOWN_STEPS: Final = 10
 """The report shows at most so many calls, and as many faults."""

@@ -14,12 +14,12 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import replication_levels
 from dscheck.recording.log_errors import doubt_missing_package
-from dscheck.simulation.checking import RunCheck
-from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.restrictions import explain
 from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE
 from dscheck.simulation.trace import Run, list_struck_kinds
+from dscheck.simulation.verdict.checking import RunCheck
 
 _SIMULATION: Final = "caused-by-simulation"
 """The name of these doubts. Accepting it has no effect, since the run has failed."""

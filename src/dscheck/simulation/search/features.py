@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from dscheck.simulation.envelopes import is_client
+from dscheck.simulation.execution.envelopes import is_client
 from dscheck.simulation.settings import CRASHES
 from dscheck.simulation.trace import Run
 

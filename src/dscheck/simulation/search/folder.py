@@ -32,6 +32,8 @@ from dscheck.common.text import escape_unprintable
 from dscheck.common.version import version
 from dscheck.harness.plan import PLAN_FILE, Plan
 from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place, replace_paths
+from dscheck.simulation.execution.topologies import TOPOLOGIES
+from dscheck.simulation.execution.workloads import WorkloadFactory
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.failed_run import describe_steps
 from dscheck.simulation.search.host_files import HostFiles
@@ -39,9 +41,7 @@ from dscheck.simulation.search.result import Simulation
 from dscheck.simulation.search.starting import FailedStart, StartError, check_process_arguments
 from dscheck.simulation.search.trial import Setup, Trial
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.topologies import TOPOLOGIES
 from dscheck.simulation.trace import Message, Run
-from dscheck.simulation.workloads import WorkloadFactory
 
 _FIX: Final = "correct it, or simulate again"
 _SHAPE: Final = {

@@ -37,6 +37,7 @@ from dscheck.common.shared_options import (
 from dscheck.common.spelling import suggest
 from dscheck.consistency.definitions.replication_levels import AVAILABLE
 from dscheck.harness.plan import MILLISECOND, SECOND, get_fault_kind
+from dscheck.simulation.execution.topologies import TOPOLOGIES
 from dscheck.simulation.settings import (
     DEFAULT_CLIENTS_PER_NODE,
     DISK_ERROR,
@@ -45,7 +46,6 @@ from dscheck.simulation.settings import (
     Distribution,
     Settings,
 )
-from dscheck.simulation.topologies import TOPOLOGIES
 
 DEFAULTS: Final = Settings()
 DEFAULT_RUNS: Final = 100

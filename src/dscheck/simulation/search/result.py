@@ -32,8 +32,8 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import format_given_up
 from dscheck.harness.plan import SECOND
 from dscheck.recording.systems.direct_access import doubt_access
+from dscheck.simulation.drawing.points.coverage import Coverage
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats
-from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.continuation import Continuation
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failed_run import (
@@ -295,7 +295,7 @@ class Simulation(Outcome):
 
     def _draw_example(self) -> str:
         from dscheck.common.report.html import render_block  # seldom needed
-        from dscheck.simulation.diagram import draw_sequence_diagram
+        from dscheck.simulation.verdict.diagram import draw_sequence_diagram
 
         if (trial := self._example) is None:
             return ""

@@ -26,16 +26,16 @@ from random import Random
 from typing import Final, NamedTuple
 
 from dscheck.harness.plan import CallStep
-from dscheck.simulation.plan import draw_plan, vary_plan
-from dscheck.simulation.points.aiming import SERIES, Aiming
-from dscheck.simulation.points.coverage import Coverage
-from dscheck.simulation.points.discovery import discover
-from dscheck.simulation.points.episodes import AimedPlan
-from dscheck.simulation.points.follow_ups import Feedback
-from dscheck.simulation.rules import OpenPlan
+from dscheck.simulation.drawing.plan import draw_plan, vary_plan
+from dscheck.simulation.drawing.points.aiming import SERIES, Aiming
+from dscheck.simulation.drawing.points.coverage import Coverage
+from dscheck.simulation.drawing.points.discovery import discover
+from dscheck.simulation.drawing.points.episodes import AimedPlan
+from dscheck.simulation.drawing.points.follow_ups import Feedback
+from dscheck.simulation.drawing.rules import OpenPlan
+from dscheck.simulation.drawing.shapes import draw_shape
 from dscheck.simulation.search.features import Feature, Occurrence, find_features
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.shapes import draw_shape
 from dscheck.simulation.trace import Run
 
 GENERATION: Final = 10

@@ -30,10 +30,10 @@ from dscheck.common.resources import default_workers
 from dscheck.consistency.work_limit import WorkLimit
 from dscheck.harness.plan import Plan
 from dscheck.recording.workloads.workload import Workload
-from dscheck.simulation.levels import resolve_levels
+from dscheck.simulation.drawing.points.aiming import SERIES, Aiming, list_aimed_digits
+from dscheck.simulation.drawing.points.survey import plan_survey, read_survey
+from dscheck.simulation.execution.workloads import find_workload
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.points.aiming import SERIES, Aiming, list_aimed_digits
-from dscheck.simulation.points.survey import plan_survey, read_survey
 from dscheck.simulation.search.checkpoint import Checkpoint, open_checkpoint
 from dscheck.simulation.search.cluster import run_on_cluster
 from dscheck.simulation.search.continuation import Continuation
@@ -50,7 +50,7 @@ from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.search.trial import Runner, Setup, Trial, open_runner
 from dscheck.simulation.settings import Distribution, Settings
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import find_workload
+from dscheck.simulation.verdict.levels import resolve_levels
 
 _FEW_RUNS: Final = 10
 """If the time limit allows fewer runs than this, the report says so."""

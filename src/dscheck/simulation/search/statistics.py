@@ -21,9 +21,9 @@ from dscheck.harness.plan import MILLISECOND, CallStep
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
 from dscheck.recording.assertions.results import AssertionCounts
+from dscheck.simulation.execution.services import SERVICE_NAMES
+from dscheck.simulation.execution.workloads import WorkloadFactory
 from dscheck.simulation.search.trial import Trial
-from dscheck.simulation.services import SERVICE_NAMES
-from dscheck.simulation.workloads import WorkloadFactory
 
 _QUANTILES: Final = {"median": 0.5, "p95": 0.95, "p99": 0.99, "max": 1.0}
 

@@ -32,9 +32,10 @@ from dscheck.harness.account import (
 )
 from dscheck.harness.plan import SECOND, get_fault_kind
 from dscheck.recording.systems.direct_access import doubt_access
+from dscheck.simulation.drawing.points.coverage import Coverage
+from dscheck.simulation.execution.workloads import WORKLOADS, WorkloadFactory
 from dscheck.simulation.machines.machine import ROUTE_PREFIX, Caveats, Host
 from dscheck.simulation.machines.restrictions import explain
-from dscheck.simulation.points.coverage import Coverage
 from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failure_doubts import describe_denials
 from dscheck.simulation.search.series import Parent
@@ -42,7 +43,6 @@ from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
 from dscheck.simulation.settings import DISK_ERROR, NETWORK_FAULTS
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _NAMED_FILES: Final = 20
 _RESOLVER_FILE: Final = Path("/etc/resolv.conf")

@@ -29,20 +29,20 @@ from dscheck.harness.plan import SECOND, Plan
 from dscheck.harness.relocation import Place, Relocation
 from dscheck.recording.accounting import list_declared_doubts
 from dscheck.recording.assertions.shared_state import find_carried_data
-from dscheck.simulation.checking import INCONCLUSIVE, RunCheck, check_run
-from dscheck.simulation.final_reads import add_settling, find_settling_variant
-from dscheck.simulation.levels import resolve_levels
+from dscheck.simulation.execution.run import execute
+from dscheck.simulation.execution.workloads import WORKLOADS, WorkloadFactory, find_workload
 from dscheck.simulation.machines.machine import Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
-from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
 from dscheck.simulation.search.failure_doubts import find_failure_doubt
 from dscheck.simulation.search.request import DEFAULT_RUNS
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory, find_workload
+from dscheck.simulation.verdict.checking import INCONCLUSIVE, RunCheck, check_run
+from dscheck.simulation.verdict.final_reads import add_settling, find_settling_variant
+from dscheck.simulation.verdict.levels import resolve_levels
 
 CHECK_SECONDS: Final = 60.0
 """The limit on the work of checking one history, in nominal seconds."""

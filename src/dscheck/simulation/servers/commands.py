@@ -16,7 +16,7 @@ from typing import Final
 
 from dscheck.recording.node_commands import CommandResult, Unfinished
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.limits import OutputMeter
+from dscheck.simulation.execution.limits import OutputMeter
 from dscheck.simulation.machines.machine import Chunk
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine, User

@@ -19,12 +19,12 @@ from dscheck.harness.plan import FaultStep
 from dscheck.recording.health import is_healthy, list_silent_nodes
 from dscheck.recording.runtime import sleep
 from dscheck.recording.systems.system import System
-from dscheck.simulation.envelopes import SETUP_CLIENT
-from dscheck.simulation.faults import SimulatedNodes
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.faults import SimulatedNodes
+from dscheck.simulation.execution.workloads import locate_errors
 from dscheck.simulation.servers.steps import StepRunner
 from dscheck.simulation.servers.tasks import Task
 from dscheck.simulation.servers.world import ServerWorld
-from dscheck.simulation.workloads import locate_errors
 
 _CHECK_INTERVAL_SECONDS: Final = 0.1
 

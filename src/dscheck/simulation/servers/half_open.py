@@ -35,10 +35,10 @@ from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND
-from dscheck.simulation.checking import RunCheck
 from dscheck.simulation.servers.transport import Route, Transport
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.trace import Run
+from dscheck.simulation.verdict.checking import RunCheck
 
 _LONGEST_WAIT: Final = 3 * 3600 * SECOND
 _FURTHER_EVENTS: Final = 5_000

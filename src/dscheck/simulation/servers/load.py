@@ -25,11 +25,16 @@ from dscheck.recording.role_process import MAX_RESTART_PAUSE
 from dscheck.recording.systems.application import Application
 from dscheck.recording.systems.system import NoEffect, NotLeader, System
 from dscheck.recording.workloads.workload import Client, Workload
-from dscheck.simulation.clients import FIRST_FINAL_STEP, QueuedStep, StepQueue, generate_unique_values
-from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.execution.clients import (
+    FIRST_FINAL_STEP,
+    QueuedStep,
+    StepQueue,
+    generate_unique_values,
+)
+from dscheck.simulation.execution.recorder import SimulatedRecorder
+from dscheck.simulation.execution.workloads import locate_errors
 from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.world import ServerWorld
-from dscheck.simulation.workloads import locate_errors
 
 _PROBE_INTERVAL: Final = 50 * MILLISECOND
 _MAX_REQUESTS: Final = 10

@@ -17,11 +17,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from dscheck.simulation.envelopes import is_client
+from dscheck.simulation.execution.envelopes import is_client
+from dscheck.simulation.execution.network import Packet
+from dscheck.simulation.execution.nodes import Node, Process, Surroundings
 from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.server import ServerMachine
-from dscheck.simulation.network import Packet
-from dscheck.simulation.nodes import Node, Process, Surroundings
 from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.commands import SimulatedCommands
 from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment

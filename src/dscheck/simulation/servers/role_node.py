@@ -19,9 +19,9 @@ from collections.abc import Callable
 from typing import Any
 
 from dscheck.harness.environment import Fault
-from dscheck.simulation.network import Packet
-from dscheck.simulation.nodes import Process
-from dscheck.simulation.points.messages import Conversation, mask_ids, name_file_change
+from dscheck.simulation.drawing.points.messages import Conversation, mask_ids, name_file_change
+from dscheck.simulation.execution.network import Packet
+from dscheck.simulation.execution.nodes import Process
 from dscheck.simulation.servers.nodes import FILE_NOTICES, KINDS_WITH_DATA, ServerNode
 from dscheck.simulation.servers.segments import EPHEMERAL_PORTS, Address, Kind, Segment, get_segment
 from dscheck.simulation.trace import NodeEvent

@@ -25,10 +25,11 @@ from dscheck.recording.run import advise_on_settling, build_header
 from dscheck.recording.steps import list_steps
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.workloads.workload import Workload
-from dscheck.simulation.envelopes import SETUP_CLIENT
+from dscheck.simulation.drawing.points.episodes import needs_events
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.points.episodes import needs_events
-from dscheck.simulation.run import Execution, number_further_calls
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.run import Execution, number_further_calls
+from dscheck.simulation.execution.workloads import locate_errors
 from dscheck.simulation.search.starting import StartError, quote_lines
 from dscheck.simulation.search.trial import RunCutOff
 from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, find_declared_need, locate_class
@@ -45,7 +46,6 @@ from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.settings import DISK_ERROR, Settings
 from dscheck.simulation.trace import Failure, Run, RunEnded
-from dscheck.simulation.workloads import locate_errors
 
 _RETRY_INTERVAL: Final = 200 * MILLISECOND
 """The pause between two attempts at a node's final read."""

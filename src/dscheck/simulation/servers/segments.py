@@ -17,8 +17,8 @@ from json.encoder import encode_basestring_ascii
 from struct import Struct
 from typing import Final, NamedTuple
 
-from dscheck.simulation.envelopes import Envelope, is_client
-from dscheck.simulation.network import Packet
+from dscheck.simulation.execution.envelopes import Envelope, is_client
+from dscheck.simulation.execution.network import Packet
 
 EPHEMERAL_PORTS: Final = range(32768, 61000)
 """The ports of the side that connects."""

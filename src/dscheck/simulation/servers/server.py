@@ -23,9 +23,9 @@ from dscheck.recording.processes import Server, get_start_timeout, wait_until
 from dscheck.recording.role_process import IDLE_COMMAND, RoleOptions, count_exits, limit_exits, remove_exits
 from dscheck.recording.runtime import REAL, get_runtime, sleep, use_runtime
 from dscheck.recording.systems.roles import name_system_folder
+from dscheck.simulation.events import MAX_LOOKAHEAD
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entries, User
-from dscheck.simulation.nodes import MAX_LOOKAHEAD
 from dscheck.simulation.servers.assertions import ASSERTIONS_FILE
 from dscheck.simulation.servers.files import SystemFolder
 from dscheck.simulation.servers.nodes import ServerNode

@@ -29,15 +29,12 @@ from dscheck.recording.systems.application import Application
 from dscheck.recording.systems.library import LibrarySystem
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 from dscheck.recording.workloads.workload import Workload
-from dscheck.simulation.checking import RunCheck, conclude_check
-from dscheck.simulation.envelopes import SETUP_CLIENT
-from dscheck.simulation.final_reads import discount_unsettled
-from dscheck.simulation.levels import read_history
+from dscheck.simulation.drawing.points.survey import ANY_NODE
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.workloads import WorkloadFactory, locate_errors
 from dscheck.simulation.machines.machine import Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import UnsupportedError
-from dscheck.simulation.points.survey import ANY_NODE
-from dscheck.simulation.recorded_check import check_run, validate_level_names, validate_model
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.client_program.withheld import list_withheld_variables
 from dscheck.simulation.servers.clocks import substitute_clocks
@@ -47,7 +44,10 @@ from dscheck.simulation.servers.run import execute_on_servers
 from dscheck.simulation.servers.system import SYSTEM_SHAPE, SimulatedSystem
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WorkloadFactory, locate_errors
+from dscheck.simulation.verdict.checking import RunCheck, conclude_check
+from dscheck.simulation.verdict.final_reads import discount_unsettled
+from dscheck.simulation.verdict.levels import read_history
+from dscheck.simulation.verdict.recorded_check import check_run, validate_level_names, validate_model
 
 SERVERS_SHAPE: Final = {
     "system": SYSTEM_SHAPE,

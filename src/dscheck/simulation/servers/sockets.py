@@ -20,8 +20,8 @@ from itertools import cycle
 from typing import Any, Self, cast
 
 from dscheck.harness.plan import to_nanoseconds
-from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
 from dscheck.simulation.servers.segments import CLIENT_HOST, EPHEMERAL_PORTS, Address, Kind, Segment
 from dscheck.simulation.servers.tasks import Task, Tasks
 

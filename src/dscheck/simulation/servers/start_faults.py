@@ -19,9 +19,9 @@ from dscheck.harness.recovery import BACKOFF_FACTOR, RecoveryRules
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.health import is_healthy
 from dscheck.recording.systems.system import System
-from dscheck.simulation.faults import SimulatedNodes
-from dscheck.simulation.recorder import SimulatedRecorder
-from dscheck.simulation.run import Execution
+from dscheck.simulation.execution.faults import SimulatedNodes
+from dscheck.simulation.execution.recorder import SimulatedRecorder
+from dscheck.simulation.execution.run import Execution
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.trace import Failure, Limit, Run
 

@@ -20,11 +20,11 @@ from dscheck.harness.plan import SECOND
 from dscheck.recording.processes import NotReadyError, limit_starts
 from dscheck.recording.steps import call_step, explain_unfinished
 from dscheck.recording.systems.system import System
-from dscheck.simulation.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.workloads import locate_errors
 from dscheck.simulation.servers.refusals import watch_deletions
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.trace import Limit, RunEnded
-from dscheck.simulation.workloads import locate_errors
 
 _SKIPPED: Final = "skipped, since another step was running"
 _step_folder: Final[ContextVar[Path | None]] = ContextVar("step_folder", default=None)

@@ -14,8 +14,8 @@ from dataclasses import dataclass
 
 from dscheck.common.option_names import current_formatter, use_formatter
 from dscheck.recording.runtime import Runtime, get_runtime, use_runtime
-from dscheck.simulation.coroutines import Coroutine
 from dscheck.simulation.events import EventQueue
+from dscheck.simulation.execution.coroutines import Coroutine
 from dscheck.simulation.servers.refusals import Refusals
 
 

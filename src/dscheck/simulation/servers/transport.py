@@ -28,9 +28,9 @@ from struct import Struct
 from typing import Final, NamedTuple, Protocol
 
 from dscheck.harness.plan import MILLISECOND, SECOND
-from dscheck.simulation.envelopes import Envelope, is_client
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.network import Network, Packet
+from dscheck.simulation.execution.envelopes import Envelope, is_client
+from dscheck.simulation.execution.network import Network, Packet
 from dscheck.simulation.servers.segments import Address, Kind, Segment, build_envelope, get_segment
 from dscheck.simulation.trace import Message
 

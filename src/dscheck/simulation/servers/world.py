@@ -20,13 +20,14 @@ from functools import cached_property
 
 from dscheck.harness.environment import Fault
 from dscheck.recording.network.host_names import HostNames, list_host_names
-from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.network import Packet
+from dscheck.simulation.execution.nodes import Node
+from dscheck.simulation.execution.world import World
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entries, ServerMachine, User
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.network import Packet
-from dscheck.simulation.nodes import Node
 from dscheck.simulation.servers.assertions import ServerAssertions
 from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.files import list_changes
@@ -45,7 +46,6 @@ from dscheck.simulation.servers.sockets import ClientHost
 from dscheck.simulation.servers.tasks import Tasks
 from dscheck.simulation.servers.transport import Transport
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.world import World
 
 
 class ServerWorld(World):

@@ -23,14 +23,14 @@ from dscheck.recording.systems.system import System
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import has_final_read
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.levels import read_history
-from dscheck.simulation.recorded_check import check_run
-from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.execution.recorder import SimulatedRecorder
 from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.tasks import Tasks
 from dscheck.simulation.settings import Settings
+from dscheck.simulation.verdict.levels import read_history
+from dscheck.simulation.verdict.recorded_check import check_run
 
 CLIENTS = 8
 

@@ -13,8 +13,9 @@ from dscheck.recording.log_errors import quote_fatal_error
 from dscheck.recording.systems.effects import Request
 from dscheck.recording.systems.library_session import LibrarySession
 from dscheck.recording.systems.system import Session
-from dscheck.simulation.envelopes import SETUP_CLIENT
-from dscheck.simulation.nodes import MIN_LOOKAHEAD, Process
+from dscheck.simulation.events import MIN_LOOKAHEAD
+from dscheck.simulation.execution.envelopes import SETUP_CLIENT
+from dscheck.simulation.execution.nodes import Process
 from dscheck.simulation.servers.client_program.proxies import (
     CONTROL_HOST,
     Channel,
