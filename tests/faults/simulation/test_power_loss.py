@@ -148,7 +148,7 @@ def test_a_deleted_link_is_restored_as_a_link():
 
 def test_an_append_may_keep_only_its_length():
     script = FILL + "fill x 100 > a; sync a; fill y 50 >> a"
-    assert list_outcomes(script) == {"a=x*100", "a=x*100,y*50", "a=x*100,0*50"}
+    assert list_outcomes(script, seeds=range(60)) == {"a=x*100", "a=x*100,y*50", "a=x*100,0*50"}
 
 
 def test_a_rename_is_undone_without_isolation():
