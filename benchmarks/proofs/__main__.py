@@ -16,8 +16,8 @@ from time import process_time
 from benchmarks.process import format_row
 from dscheck import Model
 from dscheck.checker.catalogue import model_class, names
-from dscheck.checker.search.proof.automatic import ALL_SIZES
-from dscheck.checker.search.proof.parameterized.strategy import infer_proof
+from dscheck.checker.proof.all_sizes.strategy import infer_proof
+from dscheck.checker.proof.automatic import ALL_SIZES
 
 WIDTHS = (34, 6, 7)
 

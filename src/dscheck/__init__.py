@@ -73,9 +73,9 @@ if TYPE_CHECKING:
         view,
         volatile,
     )
+    from dscheck.checker.proof.proof import Proof
+    from dscheck.checker.proof.prove import prove
     from dscheck.checker.search.explore import explore
-    from dscheck.checker.search.proof.proof import Proof
-    from dscheck.checker.search.proof.prove import prove
     from dscheck.checker.search.result import Result
     from dscheck.checker.stepping.stepper import Stepper
     from dscheck.checker.traces.replay import replay, retrace
@@ -209,8 +209,8 @@ __getattr__, __dir__ = export_lazily(
         "checker.mutation.mutate": ["mutate"],
         "checker.mutation.report": ["MutationReport"],
         "checker.search.explore": ["explore"],
-        "checker.search.proof.proof": ["Proof"],
-        "checker.search.proof.prove": ["prove"],
+        "checker.proof.proof": ["Proof"],
+        "checker.proof.prove": ["prove"],
         "checker.search.result": ["Result"],
         "checker.stepping.stepper": ["Stepper"],
         "checker.traces.replay": ["replay", "retrace"],

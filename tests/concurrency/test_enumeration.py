@@ -13,7 +13,7 @@ from hypothesis import Phase, settings
 
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import example, linearizable
-from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.concurrency.execution.fingerprints import Locks, take_fingerprint
 from dscheck.testing.scheduling.schedules import Choices, PriorityChoices
 from dscheck.testing.scheduling.scheduling_points import TraceScope
 

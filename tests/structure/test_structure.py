@@ -14,6 +14,7 @@ import pickle
 import re
 import threading
 from collections import Counter
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
@@ -27,6 +28,7 @@ from support.source_tree import (
     ROOT,
     Definition,
     count_references,
+    find_import_statements,
     find_imports,
     format_location,
     get_decorators,
@@ -56,6 +58,7 @@ LAYERS = [
     ["dscheck.checker.rules"],
     ["dscheck.checker.traces"],
     ["dscheck.checker.search"],
+    ["dscheck.checker.proof"],
     ["dscheck.checker"],
     ["dscheck.trace_validation"],
     ["dscheck"],
@@ -78,6 +81,11 @@ INDEPENDENT = {
     "dscheck.consistency": ("dscheck.harness", "dscheck.recording"),
 }
 """Lower layers that a package does not import either."""
+
+LARGE_PACKAGE_LINES = 10_000
+MUTUAL_TYPES = ("dscheck.checker.notation", "dscheck.checker.rules")
+"""Models, variables, runs and their encoding refer to each other by nature, so these parts may name each
+other's types."""
 
 BYTECODE_READERS = {
     "dscheck.common.interpreter",
@@ -157,6 +165,47 @@ def test_no_import_cycle() -> None:
         graph.add_edges_from((name, used) for used in find_imports(path, for_types=not is_notation))
     cycles = [component for component in nx.strongly_connected_components(graph) if len(component) > 1]
     assert_no_violations([" <-> ".join(sorted(cycle)) for cycle in cycles])
+
+
+def iter_imports_between_parts(package: str) -> Iterator[tuple[str, str, str]]:
+    """Yield the importing part, the imported part and the file, for the files and folders of a package.
+
+    The entries of a lazy registry do not count, since they are what a lower part knows of higher ones.
+    """
+    depth = package.count(".") + 1
+    for name, path in list_modules().items():
+        if name.startswith(f"{package}."):
+            for used in find_import_statements(path, for_types=package not in MUTUAL_TYPES):
+                if used.startswith(f"{package}.") and name.split(".")[depth] != used.split(".")[depth]:
+                    yield name.split(".")[depth], used.split(".")[depth], name
+
+
+@pytest.mark.slow
+def test_the_parts_of_each_large_package_have_an_order() -> None:
+    lines: Counter[str] = Counter()
+    for name, path in list_modules().items():
+        count, parts = path.read_text("utf-8").count("\n"), name.split(".")
+        lines.update({".".join(parts[:depth]): count for depth in range(2, len(parts))})
+    cycles = []
+    for package in (package for package, count in lines.items() if count > LARGE_PACKAGE_LINES):
+        graph = nx.MultiDiGraph(list(iter_imports_between_parts(package)))
+        if not nx.is_directed_acyclic_graph(graph):
+            cycles.append(", ".join(f"{name} imports {part}" for _, part, name in nx.find_cycle(graph)))
+    assert_no_violations(cycles)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("package", ["dscheck.consistency", "dscheck.histories"])
+def test_a_part_imports_only_those_below_it_in_the_overview(package: str) -> None:
+    overview = ast.get_docstring(parse_file(list_modules()[package]))
+    order = re.findall(r"^    (\w+)", overview or "", re.MULTILINE)
+    assert_no_violations(
+        [
+            f"{name} imports {used}"
+            for part, used, name in iter_imports_between_parts(package)
+            if order.index(used) < order.index(part)
+        ]
+    )
 
 
 @pytest.mark.slow

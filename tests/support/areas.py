@@ -81,9 +81,8 @@ ALWAYS_RUNS = "structure"
 _LOG_READING = (
     *_in("src/dscheck/histories", "__init__.py sources/ normalize/ accounting.py alternatives.py errors.py"),
     *_in("src/dscheck/histories", "history.py not_found.py remedies.py values.py vocabulary.py"),
-    *_in("src/dscheck/histories/capture", "__init__.py watched_calls.py"),
-    *_in("src/dscheck/histories/formats", "__init__.py encoding.py function_table.py"),
-    *_in("src/dscheck/histories/formats/columns", "__init__.py cells.py mapping.py inference/ status/"),
+    *_in("src/dscheck/histories", "column_roles.py encoding.py function_table.py questions.py"),
+    *_in("src/dscheck/histories", "tables/ watched_calls.py"),
     *_in("src/dscheck/histories/mappings", "__init__.py fields.py splitting.py"),
     "engine/history/src/reading/",
 )

@@ -76,7 +76,14 @@ def find_imports(path: Path, *, for_types: bool) -> list[str]:
 
     Lazy modules and the entries of lazy registries count as imports.
     """
-    found = [reference.partition(":")[0] for reference in list_lazy_references(path)]
+    lazy = [reference.partition(":")[0] for reference in list_lazy_references(path)]
+    return lazy + find_import_statements(path, for_types=for_types)
+
+
+@cache
+def find_import_statements(path: Path, *, for_types: bool) -> list[str]:
+    """Like `find_imports`, without the lazy references."""
+    found: list[str] = []
     todo: list[ast.AST] = [parse_file(path)]
     while todo:
         node = todo.pop()

@@ -6,7 +6,8 @@ Each part imports only from those above it:
     catalogue.py   finds a model class by its name or file
     rules/         runs a model's methods on encoded states, and passes their footprints to the engine
     traces/        counterexamples: built, explained, drawn, saved and replayed
-    search/        explicit and symbolic search, and proof by induction; each returns a result
+    search/        explicit and symbolic search, and random walks; each returns a result
+    proof/         proofs by induction, at one size or for all
     stepping/      takes the steps that a user chooses, from Python or in a browser
     mutation/      puts small bugs into a model, and searches each mutant
 

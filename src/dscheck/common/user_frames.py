@@ -13,6 +13,8 @@ from pathlib import Path
 from types import CodeType
 from typing import Final
 
+from dscheck.common.errors import DscheckError
+
 PACKAGE: Final = Path(__file__).resolve().parents[1]
 MODEL_FOLDERS: Final = ("models", "services")
 """The subpackages that are written in the notation of models."""
@@ -92,3 +94,11 @@ def nested_codes(code: CodeType) -> Iterator[CodeType]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from nested_codes(constant)
+
+
+def format_error(error: BaseException) -> str:
+    """Format an error with its last line of user code, because a traceback cannot be sent to the parent."""
+    if isinstance(error, DscheckError):
+        return str(error)
+    frame = last_user_frame(error) or frames_of(error)[0]
+    return f"{frame.filename}, line {frame.lineno}: {type(error).__name__}: {error}"

@@ -21,7 +21,6 @@ This package only records; `dscheck.consistency` checks the histories. In readin
       health        which of them respond, and which have failed
       faults        the built-in faults, with their mechanisms in `clocks` and `disks`
       command_faults  faults that the user's `commands` inject and heal
-      steps         methods of a user's system that run like faults
     real_clock      the harness's clock
     accounting      writes what the test run has tested into the history's header
     plan_file       saves the options and faults, so that the test run can be repeated
@@ -47,7 +46,6 @@ if TYPE_CHECKING:
     from dscheck.recording.processes import Server, find_free_port, run_setup_command
     from dscheck.recording.run import Run
     from dscheck.recording.runtime import monotonic, sleep
-    from dscheck.recording.steps import step
     from dscheck.recording.systems import resolve_system
     from dscheck.recording.systems.application import Application
     from dscheck.recording.systems.consumer import Consumer
@@ -56,6 +54,7 @@ if TYPE_CHECKING:
     from dscheck.recording.systems.lines import JsonLinesSystem
     from dscheck.recording.systems.node import Node
     from dscheck.recording.systems.roles import Role
+    from dscheck.recording.systems.steps import step
     from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System, open_connection
     from dscheck.recording.workloads import load_workload_class
     from dscheck.recording.workloads.workload import Client, Workload
@@ -98,7 +97,7 @@ __getattr__, __dir__ = export_lazily(
         "processes": ["Server", "find_free_port", "run_setup_command"],
         "run": ["Run"],
         "runtime": ["monotonic", "sleep"],
-        "steps": ["step"],
+        "systems.steps": ["step"],
         "systems": ["resolve_system"],
         "systems.application": ["Application"],
         "systems.consumer": ["Consumer"],

@@ -18,7 +18,7 @@ from time import monotonic
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.user_frames import frames_of, last_user_frame
+from dscheck.common.user_frames import format_error
 from dscheck.recording.processes import TERMINATION_SIGNALS
 from dscheck.recording.systems.findings import FindingError
 
@@ -135,14 +135,6 @@ class ClientProcesses:
 def _make_portable(error: BaseException) -> DscheckError:
     """Return an error that can be pickled for the parent. A finding keeps its class."""
     return error if isinstance(error, FindingError) else DscheckError(format_error(error))
-
-
-def format_error(error: BaseException) -> str:
-    """Format an error with its last line of user code, because a traceback cannot be sent to the parent."""
-    if isinstance(error, DscheckError):
-        return str(error)
-    frame = last_user_frame(error) or frames_of(error)[0]
-    return f"{frame.filename}, line {frame.lineno}: {type(error).__name__}: {error}"
 
 
 def _join_all(running: Sequence[Thread | BaseProcess], seconds: float) -> bool:

@@ -30,7 +30,7 @@ from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
 from dscheck.recording.processes import find_program
-from dscheck.recording.steps import list_absent_nodes
+from dscheck.recording.systems.steps import list_absent_nodes
 from dscheck.recording.systems.system import System
 
 POWER: Final = "power"

@@ -9,7 +9,7 @@ from dscheck.harness.roles import select_replicas
 from dscheck.histories.history import NodeFailure
 from dscheck.recording.log_errors import find_fatal_line
 from dscheck.recording.processes import Server
-from dscheck.recording.steps import list_absent_nodes, list_steps
+from dscheck.recording.systems.steps import list_absent_nodes, list_steps
 from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import split_nodes
 

@@ -19,6 +19,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
 from dscheck.common.text import remove_colours
+from dscheck.common.user_frames import format_error
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Fault, Nodes
 from dscheck.harness.plan import SECOND, FaultStep, to_nanoseconds
@@ -27,7 +28,6 @@ from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.histories.history import NodeFailure
 from dscheck.recording import faults
-from dscheck.recording.clients import format_error
 from dscheck.recording.command_faults import CommandFault, HealError
 from dscheck.recording.health import (
     NodeMonitor,
@@ -37,7 +37,7 @@ from dscheck.recording.health import (
     name_nodes,
 )
 from dscheck.recording.processes import NotReadyError, get_start_timeout
-from dscheck.recording.steps import (
+from dscheck.recording.systems.steps import (
     call_step,
     explain_unfinished,
     list_absent_nodes,

@@ -73,11 +73,11 @@ from dscheck.recording.processes import (
     wait_until,
 )
 from dscheck.recording.real_clock import RealClock
-from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import SYSTEMS, format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
+from dscheck.recording.systems.steps import select_steps
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import WORKLOADS, get_workload_name
 from dscheck.recording.workloads.workload import (

@@ -17,6 +17,7 @@ The connection to pytest:
 
 * `summaries`: collects what each passed test has checked and left out, its *summary*.
 * `open_databases`: lets the plugin know when a project uses a database of `handlers/`.
+* `django_keys`: what the plugin and `django_fixture` share.
 * `plugin`: makes pytest print the summaries, and guards the databases of a Django project.
 
 The public names need Hypothesis (extra `pytest`). The package itself imports without it, because pytest loads
@@ -39,13 +40,13 @@ if TYPE_CHECKING:
     from dscheck.testing.concurrency.options import Options
     from dscheck.testing.concurrency.search.programs import Gives, Raises
     from dscheck.testing.conformance import conforms
+    from dscheck.testing.handlers.command import command
     from dscheck.testing.handlers.databases.base import Database
     from dscheck.testing.handlers.databases.lookup import database
     from dscheck.testing.handlers.decorator import concurrently, interleavings
     from dscheck.testing.handlers.django.fixture import django_fixture
-    from dscheck.testing.handlers.programs.command import command
     from dscheck.testing.handlers.programs.program import ProgramFailed
-    from dscheck.testing.handlers.programs.server import App, serve
+    from dscheck.testing.handlers.server import App, serve
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
 
@@ -86,9 +87,9 @@ _import_export, __dir__ = export_lazily(
         "handlers.databases.lookup": ["database"],
         "handlers.decorator": ["concurrently", "interleavings"],
         "handlers.django.fixture": ["django_fixture"],
-        "handlers.programs.command": ["command"],
+        "handlers.command": ["command"],
         "handlers.programs.program": ["ProgramFailed"],
-        "handlers.programs.server": ["App", "serve"],
+        "handlers.server": ["App", "serve"],
         "model_runs": ["runs"],
         "strategies.histories": ["anomalies", "histories"],
     },

@@ -20,6 +20,7 @@ from typing import Any
 import pytest
 
 from dscheck.common.redaction import mask
+from dscheck.testing.django_keys import HAS_DJANGO_FIXTURE, HAS_STOCK_DATABASES
 from dscheck.testing.open_databases import call_once_open
 from dscheck.testing.summaries import collect_summaries
 
@@ -28,10 +29,6 @@ _COLLECTED = "dscheck_collected"
 _ORIGINAL_DATABASES = pytest.StashKey[dict[str, dict[str, Any]]]()
 """A copy of Django's `settings.DATABASES` from before the first `django_db_setup`."""
 _HAS_DJANGO_GUARD = pytest.StashKey[bool]()
-HAS_DJANGO_FIXTURE = pytest.StashKey[bool]()
-"""Present once the `django_db_setup` of `django_fixture` has begun."""
-HAS_STOCK_DATABASES = pytest.StashKey[bool]()
-"""Present once pytest-django's own `django_db_setup` has begun, which happens once in a session."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

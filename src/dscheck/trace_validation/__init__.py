@@ -6,6 +6,7 @@
 
     follow.py     the entry point
     request.py    its options
+    sources.py    what a log may be given as
     readings.py   what a mapping returns
     inputs/       reads logs, and maps each record to its readings
     semantics/    applies one reading to one state

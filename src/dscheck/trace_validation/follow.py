@@ -38,7 +38,7 @@ from dscheck.trace_validation.following.follower import follow_logs
 from dscheck.trace_validation.following.runs import follow_runs
 from dscheck.trace_validation.inputs.events import bind_mapping, find_mapping
 from dscheck.trace_validation.inputs.line_records import reads_field
-from dscheck.trace_validation.inputs.logs import FORMATS, Log, Source, explain_deep_records
+from dscheck.trace_validation.inputs.logs import Log, explain_deep_records
 from dscheck.trace_validation.inputs.time_zones import parse_zone
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, FollowOptions, Request
 from dscheck.trace_validation.semantics.invariants import (
@@ -48,6 +48,7 @@ from dscheck.trace_validation.semantics.invariants import (
 )
 from dscheck.trace_validation.semantics.matching import abridge, quote
 from dscheck.trace_validation.semantics.steps import describe_unknown_step, list_step_names
+from dscheck.trace_validation.sources import FORMATS, Source
 
 if TYPE_CHECKING:
     from dscheck.trace_validation.result import Validation

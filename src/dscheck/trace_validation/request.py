@@ -20,7 +20,7 @@ from dscheck.common.shared_options import (
     TIME,
 )
 from dscheck.histories.sources.records import ReadOptions
-from dscheck.trace_validation.inputs.logs import FORMATS, Source
+from dscheck.trace_validation.sources import FORMATS, Source
 
 DEFAULT_MAX_HIDDEN: Final = 3
 DEFAULT_MAX_STEPS: Final = 100_000

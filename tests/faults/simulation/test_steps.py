@@ -16,7 +16,7 @@ import pytest
 from dscheck import DscheckError, Simulation, Verdict, simulate_system, verify
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
 from dscheck.recording import Run, Server, sleep, step
-from dscheck.recording.steps import list_steps
+from dscheck.recording.systems.steps import list_steps
 from dscheck.recording.workloads.objects import Elements
 from dscheck.simulation.drawing.styles import draw_rules
 from dscheck.simulation.search.trial import Trial

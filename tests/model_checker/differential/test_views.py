@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from dscheck import Verdict, explore, var, view
 from dscheck.checker.notation.variables import variables_of
-from dscheck.checker.search.reduction import view_audit
+from dscheck.checker.search import view_audit
 from model_checker.differential.agreement import check_trace, without_measurements
 from model_checker.differential.cells import Cell, Digit
 from model_checker.differential.machine import Machine, Program

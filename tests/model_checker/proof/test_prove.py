@@ -32,7 +32,7 @@ from dscheck import (
     var,
     volatile,
 )
-from dscheck.checker.search.proof import domains
+from dscheck.checker.proof.one_size import domains
 
 prove = partial(dscheck.prove, infer=False)
 
@@ -93,7 +93,7 @@ def test_a_missing_lemma_gives_a_cti() -> None:
 def test_a_cti_shows_unchanged_variables_or_says_that_it_omits_them(monkeypatch: pytest.MonkeyPatch) -> None:
     proof = prove(Pair())
     assert "\n       c = 0\n  1  spoil()" in str(proof)
-    monkeypatch.setattr("dscheck.checker.search.proof.proof._SMALL_STATE", 2)
+    monkeypatch.setattr("dscheck.checker.proof.proof._SMALL_STATE", 2)
     assert "c = 0" not in str(proof)
     assert "omitted: 1 variable as in the initial state\n  1  spoil()" in str(proof)
 
@@ -135,7 +135,7 @@ def test_a_complete_search_replaces_an_expensive_induction_unless_that_was_asked
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     for limit in ("_MIN_QUERIES", "_QUERIES_PER_STATE"):
-        monkeypatch.setattr(f"dscheck.checker.search.proof.prove.{limit}", 0)
+        monkeypatch.setattr(f"dscheck.checker.proof.prove.{limit}", 0)
     proof = prove(Pair())
     assert (proof.verdict, proof.stop) == (Verdict.HOLDS, "exhausted")
     assert proof.sentence() == "Pair is proved by search: unspoiled holds in all its 3 states"
@@ -465,7 +465,7 @@ def test_an_interrupt_before_the_model_is_compiled_is_undecided(monkeypatch: pyt
     def interrupt(*_args: object, **_options: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("dscheck.checker.search.proof.prove.System", interrupt)
+    monkeypatch.setattr("dscheck.checker.proof.prove.System", interrupt)
     proof = prove("two_phase_commit")
     assert (proof.verdict, proof.stop) == (Verdict.UNDECIDED, "interrupted")
     assert "it was interrupted" in str(proof)

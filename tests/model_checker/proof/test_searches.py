@@ -82,8 +82,8 @@ def test_an_unfinished_search_is_undecided_and_cannot_be_accepted(monkeypatch) -
         def is_small(self) -> bool:
             return self.x >= 0
 
-    monkeypatch.setattr("dscheck.checker.search.proof.proof.DEFAULT_SEARCH_STATES", 10)
-    monkeypatch.setattr("dscheck.checker.search.proof.automatic._LONG_SEARCH_STATES", 10)
+    monkeypatch.setattr("dscheck.checker.proof.proof.DEFAULT_SEARCH_STATES", 10)
+    monkeypatch.setattr("dscheck.checker.proof.automatic._LONG_SEARCH_STATES", 10)
     proof = prove(Endless, search=10, allow_vacuous=True)
     assert (proof.verdict, proof.stop) == (Verdict.UNDECIDED, "proved")
     assert proof.sentence().endswith("is_small holds, but the search of grows did not finish")

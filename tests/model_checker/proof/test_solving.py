@@ -8,7 +8,7 @@ from dscheck.common.limits import Budget, Limits
 
 
 def test_an_interrupt_while_a_context_is_created_prints_no_error(monkeypatch):
-    from dscheck.checker.search.proof.solving import Solver  # slow to import
+    from dscheck.checker.proof.solving import Solver  # slow to import
 
     def interrupt():
         raise KeyboardInterrupt

@@ -5,8 +5,8 @@ import pytest
 from dscheck import Model, Node, Verdict, action, always, choose, explore, param, process, require, var, view
 from dscheck.checker.rules.audits import allowance
 from dscheck.checker.rules.audits.allowance import Allowance
-from dscheck.checker.search.reduction import view_audit
-from dscheck.checker.search.reduction.view_audit import ViewAudit
+from dscheck.checker.search import view_audit
+from dscheck.checker.search.view_audit import ViewAudit
 from dscheck.services import Postgres
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,7 @@ from dscheck.checker.notation.code_index import model_code
 from dscheck.checker.notation.code_index.proxy_uses import ProxyUses
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.type_calls import TypeSubstitutes
-from dscheck.checker.rules.conjunctions.purity import Purity
+from dscheck.checker.rules.purity import Purity
 from dscheck.common.errors import HiddenState
 from dscheck.common.profile_hooks import observe_calls
 from dscheck.common.user_frames import is_user_code, nested_codes

@@ -5,7 +5,7 @@ from textwrap import indent
 
 import pytest
 
-from dscheck.checker.rules.conjunctions.purity import Purity
+from dscheck.checker.rules.purity import Purity
 from model_checker.plain_python.comparison import load_model
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*finally. block:SyntaxWarning")]

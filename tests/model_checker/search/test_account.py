@@ -31,8 +31,8 @@ from dscheck import (
     sometimes,
     var,
 )
-from dscheck.checker.search.reports.junit import render_junit
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.junit import render_junit
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.common.account import Account
 from support.command import dscheck
 from support.doubts import list_doubts, name_doubts

@@ -34,8 +34,8 @@ from dscheck import (
 )
 from dscheck.checker.search import counterexample, keep_going
 from dscheck.checker.search.exploration import Exploration
-from dscheck.checker.search.reports.junit import render_junit
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.junit import render_junit
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.common import limits
 from dscheck.models.messaging.idempotent_receiver import IdempotentReceiver
 from support.browser import dump_dom, needs_browser

@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 import pytest
 
 from dscheck import Model, Node, always, budget, explore, process, var
-from dscheck.checker.search.reports.junit import render_junit
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.junit import render_junit
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.services import Store
 from model_checker import ladder_models
 from model_checker.ladder_models import Ladder, NotOneByOne, Overshoots, Raises, Stuck, Unreached

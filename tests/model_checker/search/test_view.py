@@ -37,8 +37,8 @@ from dscheck import (
     var,
     view,
 )
-from dscheck.checker.search.reduction import view_audit
-from dscheck.checker.search.reduction.view_audit import ViewAudit
+from dscheck.checker.search import view_audit
+from dscheck.checker.search.view_audit import ViewAudit
 from dscheck.common.limits import Budget, Limits
 from model_checker.oracle import search
 

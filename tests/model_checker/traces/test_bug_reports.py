@@ -13,8 +13,8 @@ import pytest
 
 from dscheck import explore
 from dscheck.checker.catalogue import load_class
-from dscheck.checker.search.reports.junit import render_junit
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.junit import render_junit
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.common.text import Line
 from dscheck.common.version import version
 from model_checker.ladder_models import Greets

@@ -31,7 +31,7 @@ from dscheck import (
 from dscheck.checker.catalogue import model_class, names
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import NEED_FAIRNESS
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.checker.search.temporal import advice
 from dscheck.checker.traces.finding import Fairness, NeglectedStep
 from dscheck.common.limits import LimitReached

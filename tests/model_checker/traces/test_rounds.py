@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from dscheck import Model, Node, Result, action, always, explore, param, require, var
-from dscheck.checker.search.reports.junit import render_junit
-from dscheck.checker.search.reports.sarif import render_sarif
+from dscheck.checker.search.junit import render_junit
+from dscheck.checker.search.sarif import render_sarif
 from dscheck.checker.traces.rounds import Fold
 from dscheck.checker.traces.terminal import list_folds
 from dscheck.checker.traces.trace import Change, Step, Trace

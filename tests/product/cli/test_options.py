@@ -10,7 +10,7 @@ import pytest
 
 from dscheck import explore, mutate, prove, verify
 from dscheck.checker.mutation.mutate import MutationRequest
-from dscheck.checker.search.proof.proof import ProofRequest
+from dscheck.checker.proof.proof import ProofRequest
 from dscheck.checker.search.request import Request, RunOptions
 from dscheck.cli import main
 from dscheck.cli.options.common import request_options

@@ -44,7 +44,7 @@ OTHER_METHODS = {"to_json", "to_itf", "to_networkx", "to_certificate"}
 """`--json` calls the first. The others have a trace, a graph or a solver's input, and no verdict."""
 RESULT_CLASSES = {
     "dscheck.checker.mutation.report.MutationReport",
-    "dscheck.checker.search.proof.proof.Proof",
+    "dscheck.checker.proof.proof.Proof",
     "dscheck.checker.search.result.Result",
     "dscheck.checker.traces.replay.Replay",
     "dscheck.consistency.verification.Verification",

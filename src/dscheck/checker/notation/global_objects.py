@@ -23,9 +23,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Heap, freeze, list_containers
 from dscheck.checker.notation.codec import is_constant, pack_whole
+from dscheck.checker.notation.object_graph import take_snapshot
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.run import current_run
-from dscheck.checker.notation.singleton_watch import take_snapshot
 from dscheck.common.new_builtins import FrozenDict
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from itertools import chain, count, islice
 from random import Random
 from typing import Any, Final
 
-from dscheck._engine import list_children
+from dscheck._engine import Heap, Sharing, list_children
 from dscheck.checker.notation.classes import describe_class, is_object, is_record
 from dscheck.checker.notation.introspection import is_internal
 from dscheck.checker.notation.singletons import find_singleton
@@ -134,3 +134,11 @@ def explain_invalid_attribute(value: object) -> str | None:
 def _is_storable(leaf: Any) -> bool:
     """`describe_class` has no kind for proxies, and for dscheck's own subclass of `set`."""
     return is_value(leaf) or is_object(leaf) or hasattr(leaf, "to_builtin") or isinstance(leaf, set)
+
+
+def take_snapshot(containers: Iterable[Any]) -> Heap:
+    heap = Heap(sharing := Sharing())
+    site = sharing.root("")
+    for container in containers:
+        heap.adopt(container, site)
+    return heap

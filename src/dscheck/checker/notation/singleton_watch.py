@@ -21,12 +21,12 @@ from functools import cached_property
 from types import BuiltinFunctionType, CellType, MethodType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from dscheck._engine import Heap, InvalidValue, Sharing, encode_key, list_containers, take_encountered
+from dscheck._engine import Heap, InvalidValue, encode_key, list_containers, take_encountered
 from dscheck.checker.notation import singletons
 from dscheck.checker.notation.adapters import is_compared_by_identity
 from dscheck.checker.notation.classes import describe_class, find_described, is_record
 from dscheck.checker.notation.code_index.libraries import may_become_own
-from dscheck.checker.notation.object_graph import walk, walk_state
+from dscheck.checker.notation.object_graph import take_snapshot, walk, walk_state
 from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.singletons import Singleton, find_singleton
 from dscheck.checker.notation.values import is_value
@@ -187,11 +187,3 @@ def _has_containers(value: object) -> bool:
     with suppress(InvalidValue):
         return bool(list_containers(value))
     return False
-
-
-def take_snapshot(containers: Iterable[Any]) -> Heap:
-    heap = Heap(sharing := Sharing())
-    site = sharing.root("")
-    for container in containers:
-        heap.adopt(container, site)
-    return heap

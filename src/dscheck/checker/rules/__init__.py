@@ -25,8 +25,10 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     system.py           answers the queries, and adds direct/, reduction/ and audits/ to the compiled model
     compiled_model.py   runs an instance, and stores its footprint
     instances.py        lists a model's instances
+    instance_methods.py finds the method of an instance
     faults.py           the built-in steps for crashes and partitions
     runs/               tracked runs
+    decoded_run.py      runs without a footprint, to compare proxies with real objects
     encoding.py         maps a model's state to a state vector
     slot_table.py       allocates the state slots, groups and operators
     slot.py             one state slot, and the observations of it
@@ -35,7 +37,8 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     filters/            keeps the elements that a loop ignores out of the footprint
     conjunctions/       checks a costly invariant part by part
     members/            gives each member of a collection its own footprints
-    variants.py         copies of a function with another body, for those two
+    purity.py           tests that one part of the code cannot affect another, for those two
+    variants.py         copies of a function with another body
     plain_forms.py      rewrites other idioms of pure code, such as `map` with a lambda
     loop_helpers.py     rewrites a helper with a simple loop as a comprehension
     python_functions.py what the functions of Python do with their arguments

@@ -25,6 +25,7 @@ from dscheck.checker.notation.stand_ins import confirm_error
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.checker.rules.decoded_run import perform_decoded
 from dscheck.checker.rules.divergence import describe_divergence, hidden_state_error
 from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.instances import (
@@ -40,7 +41,6 @@ from dscheck.checker.rules.instances import (
     fair_batches,
 )
 from dscheck.checker.rules.profiler import Profiler
-from dscheck.checker.rules.runs.decoded_run import perform_decoded
 from dscheck.checker.rules.runs.footprint import DISABLED, FIRST_ERROR, NO_EFFECTS, Footprint
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun, RefinementRun
 from dscheck.checker.rules.runs.step_run import (

@@ -6,11 +6,15 @@ where the other ended, they diverge.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from dscheck._engine import FIRST_MEMBER_LABEL
-from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.instances import Instance
 from dscheck.checker.rules.slot_table import Slots
 from dscheck.common.errors import HiddenState
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.surroundings import Surroundings
 
 
 def describe_divergence(slots: Slots, expected: int | None, actual: int | None) -> str:

@@ -1,4 +1,4 @@
-"""Searches of a model's states (explicit, symbolic, random walks) and inductive proofs, with their results.
+"""Searches of a model's states (explicit, symbolic, random walks), with their results.
 
 In the order of a call of `explore`:
 
@@ -25,18 +25,20 @@ In the order of a call of `explore`:
     reduction/            merges states, by symmetry or by a @view
     temporal/             checks liveness once all states are known
     auditing.py           tests whether the model depends on more than its state
+    view_audit.py         looks for states that a @view merges, although they behave differently
     result_building.py    builds the result, and decides the verdict
     counterexample.py     chooses a readable counterexample
     invocation.py         the command that finds it again
     lint/                 finds probable mistakes in the model, and stuck processes
-    diagnostics/          coverage, costs, and the account of the verdict
+    diagnostics/          coverage and costs
+    accounting.py         what the verdict leaves out and assumes
     outcome.py            what results and proofs have in common
     search_outcome.py     the fields of a search's result
     property_verdicts.py  the verdict on each property, with `keep_going`
     result.py             `Result`, with its report and JSON
     reports/              puts it into words
+    junit.py, sarif.py    export it for continuous integration
     graph.py, pictures/   export and draw its state graph
-    proof/                `prove`
 
 Terms, besides those of traces/:
 

@@ -483,7 +483,7 @@ class Exploration:
     def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
         if self._quotient is None or self._search is None or (liveness and liveness.finding):
             return
-        from dscheck.checker.search.reduction.view_audit import WRONG_VIEW, ViewAudit
+        from dscheck.checker.search.view_audit import WRONG_VIEW, ViewAudit
 
         if liveness is not None and liveness.unconfirmed:
             name = self._quotient.name

@@ -12,9 +12,9 @@ from dscheck._engine import Report, Search
 from dscheck.checker.rules import phases
 from dscheck.checker.rules.profiler import MethodCost, list_costs
 from dscheck.checker.rules.system import System
+from dscheck.checker.search.accounting import build_account
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint
-from dscheck.checker.search.diagnostics.accounting import build_account
 from dscheck.checker.search.diagnostics.coverage import (
     Goal,
     StateStore,

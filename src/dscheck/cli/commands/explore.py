@@ -46,9 +46,9 @@ _outputs = Outputs(
     *DIAGRAMS,
     Output(
         Option("Output", "file", "Write a SARIF report.", flags=("--sarif",)),
-        "dscheck.checker.search.reports.sarif:render_sarif",
+        "dscheck.checker.search.sarif:render_sarif",
     ),
-    Output(shared_options.JUNIT, "dscheck.checker.search.reports.junit:render_junit"),
+    Output(shared_options.JUNIT, "dscheck.checker.search.junit:render_junit"),
 )
 _SINGLE_TRACE_FORMATS: Final = ("svg", "mermaid", "itf", "dot")
 _MAX_GOAL_STATES: Final = 5_000_000

@@ -9,8 +9,8 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from dscheck.checker.search.proof.proof import ProofRequest
-from dscheck.checker.search.proof.prove import prove as prove_model
+from dscheck.checker.proof.proof import ProofRequest
+from dscheck.checker.proof.prove import prove as prove_model
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option

@@ -64,8 +64,8 @@ from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS, list_faults
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
-from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import resolve_system
+from dscheck.recording.systems.steps import select_steps
 from dscheck.recording.workloads import (
     WORKLOADS,
     choose_default_workload,

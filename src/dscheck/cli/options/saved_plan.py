@@ -18,8 +18,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.launching.access import get_access
 from dscheck.recording.faults import list_faults
 from dscheck.recording.plan_file import read_plan
-from dscheck.recording.steps import list_step_variants
 from dscheck.recording.systems import format_system_source
+from dscheck.recording.systems.steps import list_step_variants
 from dscheck.recording.systems.system import System
 
 _TIMES: Final = click.FloatRange(0, 10**9)

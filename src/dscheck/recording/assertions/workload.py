@@ -23,7 +23,7 @@ from dscheck.common.account import Account, Doubt, name_doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
-from dscheck.common.user_frames import nested_codes
+from dscheck.common.user_frames import format_error, nested_codes
 from dscheck.recording.assertions.backlog import BacklogDeadline
 from dscheck.recording.assertions.discovery import WorkloadCode, list_captured
 from dscheck.recording.assertions.repetition import Repetition
@@ -40,7 +40,6 @@ from dscheck.recording.assertions.statements import (
     current_observer,
     get_evaluation,
 )
-from dscheck.recording.clients import format_error
 from dscheck.recording.runtime import monotonic, sleep
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
 from dscheck.recording.workloads.workload import (

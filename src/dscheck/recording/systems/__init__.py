@@ -16,6 +16,7 @@ In reading order:
       lines          `JsonLinesSystem`
       library        `LibrarySystem`, with its `node` and its `library_session`
       application    `Application`, a `LibrarySystem` whose nodes have `roles`
+    steps            methods of a user's system that run like faults
     port_variable    expands `$PORT` in the command of a role
     direct_access    notices operations that use a node's files, out of the reach of faults
     call_thread      limits the time of a client library's calls

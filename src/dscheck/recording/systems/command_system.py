@@ -6,7 +6,7 @@ from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 
 from dscheck.recording.processes import Server, find_free_port, split_command
-from dscheck.recording.steps import list_absent_nodes
+from dscheck.recording.systems.steps import list_absent_nodes
 from dscheck.recording.systems.system import System
 
 

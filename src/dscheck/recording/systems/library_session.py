@@ -18,7 +18,7 @@ from threading import RLock
 from typing import Any, ClassVar, Final, Protocol
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.clients import format_error
+from dscheck.common.user_frames import format_error
 from dscheck.recording.log_errors import find_error_line
 from dscheck.recording.processes import get_start_timeout, wait_until
 from dscheck.recording.runtime import get_runtime

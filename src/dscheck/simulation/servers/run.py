@@ -22,7 +22,7 @@ from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
 from dscheck.recording.role_process import doubt_missing_code
 from dscheck.recording.run import advise_on_settling, build_header
-from dscheck.recording.steps import list_steps
+from dscheck.recording.systems.steps import list_steps
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.drawing.points.episodes import needs_events

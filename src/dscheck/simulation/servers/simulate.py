@@ -23,7 +23,7 @@ from dscheck.harness.roles import list_role_faults
 from dscheck.recording.faults import FAILOVER
 from dscheck.recording.faults import FAULTS as REAL_FAULTS
 from dscheck.recording.lookup import locate_source
-from dscheck.recording.steps import select_steps
+from dscheck.recording.systems.steps import select_steps
 from dscheck.recording.systems.system import System
 from dscheck.recording.workloads import choose_default_workload
 from dscheck.recording.workloads.workload import Workload

@@ -1,5 +1,5 @@
-"""Runs the own steps of a user's system (see `recording/steps.py`) as tasks, while other faults may be
-active.
+"""Runs the own steps of a user's system (see `recording/systems/steps.py`) as tasks, while other faults may
+be active.
 
 To the nemesis, a step is a fault that lasts until its method returns. Like an operator, a run performs one
 step at a time: a step that is due during another is skipped.
@@ -18,7 +18,7 @@ from dscheck.common.formatting import format_duration
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND
 from dscheck.recording.processes import NotReadyError, limit_starts
-from dscheck.recording.steps import call_step, explain_unfinished
+from dscheck.recording.systems.steps import call_step, explain_unfinished
 from dscheck.recording.systems.system import System
 from dscheck.simulation.execution.envelopes import SETUP_CLIENT
 from dscheck.simulation.execution.workloads import locate_errors

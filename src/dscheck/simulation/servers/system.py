@@ -12,8 +12,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import get_fault_kind
 from dscheck.harness.roles import list_role_faults
 from dscheck.recording.network.hosts import Network
-from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import format_system_source, load_system_class
+from dscheck.recording.systems.steps import select_steps
 from dscheck.recording.systems.system import System, resolve_level
 from dscheck.simulation.servers.client_program.choice import (
     MOVE_CLASS,

@@ -8,12 +8,14 @@
 The scheduler and the search are those of `scheduling/`, whose terms apply here too.
 
 * `decorator`, `options`: the public entry points.
+* `server`: `serve`, which starts a user's HTTP server.
+* `command`: `command`, a handler that runs a program to its end.
 * `search`: runs the serial orders and then the schedules, and confirms a failure.
 * `exploration`, `reduction`: choose the schedules.
 * `real_sleeps`: chooses those that are repeated for the database's clock.
 * `execution/`: runs the body once.
 * `databases/`: turns requests into steps, and saves, reads and restores data.
-* `programs/`: servers and commands in other processes.
+* `programs/`: starts and watches other processes.
 * `django/`: points a Django project at those databases.
 * `comparison/`: compares a run with the serial orders.
 * `failures`: what is wrong with a run.

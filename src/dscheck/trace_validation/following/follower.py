@@ -39,12 +39,12 @@ from dscheck.trace_validation.following.attempt import (
 )
 from dscheck.trace_validation.following.conclusion import Conclusion, describe_interruption
 from dscheck.trace_validation.inputs.events import Restart, locate_error
-from dscheck.trace_validation.inputs.logs import Source
 from dscheck.trace_validation.inputs.time_fields import MAX_DESCENTS, SAMPLE_SIZE, find_time_field
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.semantics.matching import quote
+from dscheck.trace_validation.sources import Source
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model

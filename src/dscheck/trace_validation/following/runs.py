@@ -28,12 +28,13 @@ from dscheck.trace_validation.following.accounting import list_uncovered
 from dscheck.trace_validation.following.attempt import describe_interrupt
 from dscheck.trace_validation.following.conclusion import describe_interruption
 from dscheck.trace_validation.following.follower import follow_logs
-from dscheck.trace_validation.inputs.logs import Excerpt, open_log
+from dscheck.trace_validation.inputs.logs import open_log
 from dscheck.trace_validation.inputs.time_fields import get_path, iter_paths
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation, find_worst
 from dscheck.trace_validation.semantics.guesses import GuessKind, describe_guesses
 from dscheck.trace_validation.semantics.matching import abridge
+from dscheck.trace_validation.sources import Excerpt
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model

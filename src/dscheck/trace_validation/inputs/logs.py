@@ -25,7 +25,7 @@ from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import chain, islice
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.normalize.objects import parse_json_object
@@ -37,8 +37,8 @@ from dscheck.trace_validation.inputs.line_records import LineRecord
 from dscheck.trace_validation.inputs.saved_trace import SAVED_RESULT, TraceRecord, list_saved_records
 from dscheck.trace_validation.inputs.shiviz import is_shiviz, list_shiviz_records
 from dscheck.trace_validation.readings import LogError
+from dscheck.trace_validation.sources import Excerpt, Source
 
-FORMATS: Final = ("json", "table", "logfmt", "text", "shiviz", "itf")
 _WORD: Final = re.compile(r"\w++")
 _ASSIGNED_WORD: Final = re.compile(r"(?<!\w)(\w++)=")
 _MAX_DEPTH: Final = 100
@@ -168,15 +168,6 @@ class Log(RecordReader):
         return self._options.reads_field is not None and self._options.reads_field(name, value)
 
 
-class Excerpt(NamedTuple):
-    """The records of one run, each with its line, from a log that holds several independent runs."""
-
-    records: Sequence[Record]
-    line_count: int
-    skipped_steps: Mapping[str, int]
-    """Those of the whole log, since a line without a record may belong to any run."""
-
-
 class _ExcerptLog(Log):
     def __init__(self, name: str, excerpt: Excerpt, options: ReadOptions) -> None:
         super().__init__(name, (), options)
@@ -184,9 +175,6 @@ class _ExcerptLog(Log):
 
     def read(self) -> Generator[Record]:
         yield from self._records
-
-
-Source = Path | Sequence[Any] | Excerpt
 
 
 def open_log(name: str, source: Source, options: ReadOptions) -> Log:

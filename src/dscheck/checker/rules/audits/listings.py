@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.key_order import Variation, current_variation
 from dscheck.checker.notation.run import Disabled, running
+from dscheck.checker.rules.decoded_run import DecodedRun
 from dscheck.checker.rules.instances import STEPS
-from dscheck.checker.rules.runs.decoded_run import DecodedRun
 from dscheck.checker.rules.runs.footprint import find_next_picks
 from dscheck.checker.rules.slot import State
 from dscheck.common.limits import raise_if_out_of_memory

@@ -45,10 +45,10 @@ from dscheck.checker.rules.compiler.code import Function, Locations
 from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
 from dscheck.checker.rules.compiler.network import CompiledNetwork
 from dscheck.checker.rules.compiler.stored_values import CompiledValues, unpack_stored
-from dscheck.checker.rules.conjunctions.purity import Purity
-from dscheck.checker.rules.direct.calls import find_function, returns_bool
+from dscheck.checker.rules.instance_methods import find_function, returns_bool
 from dscheck.checker.rules.instances import STEPS, begin_step
 from dscheck.checker.rules.profiler import Fallback
+from dscheck.checker.rules.purity import Purity
 from dscheck.checker.rules.slot import View
 from dscheck.common.errors import recording_raised
 from dscheck.common.user_frames import is_dscheck
@@ -146,7 +146,7 @@ class Linker:
         """Return the same function for each call, so that the engine translates it once."""
         instance = self._system.instances[tree]
         if instance.source not in self._predicates:
-            self._predicates[instance.source] = find_function(self._system, instance)
+            self._predicates[instance.source] = find_function(self._system.model, instance)
         return self._predicates[instance.source]
 
     def find_callee(self, function: Any) -> Function | str | None:

@@ -10,7 +10,6 @@ The footprints of this are the combinations of all terms. Its *conjuncts* need o
 If all conjuncts are true, so is the invariant. A conjunct that is false or raises decides nothing: its run
 goes on with the user's own function. So Python's order of evaluation decides every violation and exception.
 
-    purity.py       tests that one part of the code cannot affect another
     splitting.py    derives the conjuncts from the source
     trees.py        turns them into instances
 """

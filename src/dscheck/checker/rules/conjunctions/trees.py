@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, cast
 from dscheck.checker.notation.assertions import only_asserts
 from dscheck.checker.notation.precision import CannotSplit, NeedsPrecision
 from dscheck.checker.notation.run import running
-from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.conjunctions.splitting import MAX_CONJUNCTS, Context, Found, Splitter
 from dscheck.checker.rules.instances import CONJUNCT, ConjunctOf, Instance, find_declared
 from dscheck.checker.rules.plain_forms import simplify_body
+from dscheck.checker.rules.purity import Purity
 from dscheck.checker.rules.runs.read_only_runs import ReadOnlyRun
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
 from dscheck.checker.rules.slot import Observation, Observe, State, View

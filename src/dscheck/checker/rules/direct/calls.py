@@ -11,11 +11,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
-from dscheck.checker.notation.assertions import MAY_ASSERT, only_asserts, return_true_for_none
 from dscheck.checker.rules.direct.hooks import wrap_step
-from dscheck.checker.rules.instances import STEPS, Instance, find_declared
+from dscheck.checker.rules.instance_methods import find_function, returns_bool
+from dscheck.checker.rules.instances import STEPS, Instance
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectCall
@@ -25,15 +25,12 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.direct.direct_run import DirectRun
     from dscheck.checker.rules.direct.policy import Method, Policy
 
-_NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to", "view"))
-"""The kinds of methods that do not return a bool."""
-
 
 def prepare_call(system: CompiledModel, policy: Policy, run: DirectRun, tree: int) -> DirectCall:
     instance = system.instances[tree]
     # If nodes can be down, `perform` has to test those among an action's arguments.
     if (instance.kind == "action" and not system.model.layout.up) or returns_bool(instance):
-        function, arguments = find_function(system, instance), (system.model, *instance.args)
+        function, arguments = find_function(system.model, instance), (system.model, *instance.args)
     else:
         function, arguments = instance.perform, (run,)
     function = partial(_count_and_call, policy.method_of(tree), function)
@@ -45,13 +42,6 @@ def prepare_call(system: CompiledModel, policy: Policy, run: DirectRun, tree: in
         return wrap_step(system.model, partial(function, *arguments)), (), True, None, True
     if_true = system.encode_result(instance, 1) if returns_bool(instance) else None
     return function, arguments, False, if_true, instance.conjunct is None
-
-
-def find_function(system: CompiledModel, instance: Instance) -> Callable[..., Any]:
-    """Return the instance's method, in a form that returns True if it is a property whose asserts pass."""
-    if instance.kind in MAY_ASSERT and only_asserts(find_declared(system.model, instance), system.model):
-        return return_true_for_none(instance.source)
-    return instance.source
 
 
 def _count_and_call(method: Method, function: Callable[..., Any], *arguments: Any) -> Any:
@@ -73,8 +63,3 @@ def _step_and_check(
     result = function(*arguments)
     surroundings.check_step(instance)
     return result
-
-
-def returns_bool(instance: Instance) -> bool:
-    """Return whether it is a predicate whose method returns a bool, and not a temporal formula."""
-    return instance.kind not in _NOT_BOOLEAN and instance.formula is None

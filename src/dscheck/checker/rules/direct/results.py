@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, cast
 
-from dscheck.checker.rules.direct.calls import returns_bool
 from dscheck.checker.rules.direct.cells import Unsupported
+from dscheck.checker.rules.instance_methods import returns_bool
 from dscheck.checker.rules.instances import TRIGGER
 
 if TYPE_CHECKING:

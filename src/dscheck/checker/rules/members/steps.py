@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.actions import choose, require
 from dscheck.checker.notation.precision import CannotSplit
-from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.instances import action_step
 from dscheck.checker.rules.members.iterables import reject_exception, reject_iterators
 from dscheck.checker.rules.members.narrowing import Narrower, Variants
 from dscheck.checker.rules.plain_forms import Simplifier
+from dscheck.checker.rules.purity import Purity
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State
 from dscheck.checker.rules.variants import Definition

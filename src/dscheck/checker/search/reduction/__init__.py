@@ -5,7 +5,6 @@
     symmetry_classes.py   finds those that the initial states allow
     sampled_states.py     refutes wrong guesses early
     view.py               checks that a liveness counterexample of merged states is real
-    view_audit.py         looks for merged states that behave differently
 
 A symmetry *class* is a set of interchangeable atoms: nodes of one type, or strings of one declared domain.
 """

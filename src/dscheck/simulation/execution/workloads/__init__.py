@@ -30,7 +30,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.packages import expand_dotted_name
-from dscheck.recording.clients import format_error
+from dscheck.common.user_frames import format_error
 from dscheck.recording.lookup import load_class, parse_file_path
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Workload

@@ -28,6 +28,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.clients import ArgumentCopies, Client, SetupBlockedError, resolve
+from dscheck.testing.concurrency.execution.fingerprints import Locks, take_fingerprint
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
@@ -38,7 +39,6 @@ from dscheck.testing.concurrency.objects.operations import (
     takes_result,
 )
 from dscheck.testing.concurrency.objects.variations import mask
-from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
 from dscheck.testing.scheduling.actors import client_actor, current_actor
 from dscheck.testing.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
 from dscheck.testing.scheduling.executed_lines import ExecutedLine

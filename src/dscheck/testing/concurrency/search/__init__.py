@@ -5,7 +5,6 @@
 * `statistics`, `lines`: count what was covered.
 * `programs`: arguments, calls, and the strategy for larger programs.
 * `pairs`: the schedules of two clients with one preemption.
-* `fingerprints`: comparable copies of the object's state.
 * `footprints`: what a call accesses, and which preemptions are likely to fail.
 * `operands`, `footprint_recording`: estimate those accesses.
 * `probes`: runs each call alone in a state.

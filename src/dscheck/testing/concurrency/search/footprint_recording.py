@@ -20,7 +20,7 @@ from itertools import accumulate
 from types import FrameType
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.search.fingerprints import UNNAMED, Fingerprint, Lock
+from dscheck.testing.concurrency.execution.fingerprints import UNNAMED, Fingerprint, Lock
 from dscheck.testing.concurrency.search.footprints import Accesses, Footprint, Point
 from dscheck.testing.concurrency.search.operands import Operands, find_operands
 from dscheck.testing.concurrency.search.pairs import (

@@ -22,7 +22,7 @@ from collections.abc import Hashable
 from enum import Enum, auto
 from typing import NamedTuple
 
-from dscheck.testing.concurrency.search.fingerprints import Lock
+from dscheck.testing.concurrency.execution.fingerprints import Lock
 from dscheck.testing.concurrency.search.pairs import Preemption
 
 

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
-from dscheck.testing.concurrency.search.fingerprints import UNNAMED
+from dscheck.testing.concurrency.execution.fingerprints import UNNAMED
 from dscheck.testing.scheduling.bytecode import Kind
 from dscheck.testing.scheduling.outlines import MUTATORS
 from dscheck.testing.scheduling.scheduling_points import SchedulingPoints

@@ -17,8 +17,8 @@ from collections.abc import Callable, Sequence
 from threading import get_ident
 from typing import Final, NamedTuple
 
+from dscheck.testing.concurrency.execution.fingerprints import Fingerprint, Locks
 from dscheck.testing.concurrency.objects.operations import CallRecord
-from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks
 from dscheck.testing.scheduling.actors import EVENT, SLEEPER, Actor, client_actor
 from dscheck.testing.scheduling.schedules import GuidedChoices
 from dscheck.testing.scheduling.threads import ScheduledThread

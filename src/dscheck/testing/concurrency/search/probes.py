@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.clients import SetupBlockedError
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
+from dscheck.testing.concurrency.execution.fingerprints import Fingerprint, Locks, take_fingerprint
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import (
     PASS_TIME,
@@ -29,7 +30,6 @@ from dscheck.testing.concurrency.objects.operations import (
     ProgramWithSetup,
     takes_result,
 )
-from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks, take_fingerprint
 from dscheck.testing.concurrency.search.footprint_recording import ProbeChoices
 from dscheck.testing.concurrency.search.footprints import Accesses, Footprint
 from dscheck.testing.concurrency.search.pairs import PairChoices

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from dscheck.common.errors import DscheckError
+from dscheck.testing.django_keys import HAS_DJANGO_FIXTURE, HAS_STOCK_DATABASES
 from dscheck.testing.handlers.databases.base import Database
 from dscheck.testing.handlers.django.addresses import get_vendor, list_related, point_at
-from dscheck.testing.plugin import HAS_DJANGO_FIXTURE, HAS_STOCK_DATABASES
 
 
 def django_fixture(default: Database | None = None, **aliases: Database) -> Any:

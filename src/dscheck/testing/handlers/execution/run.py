@@ -21,7 +21,7 @@ from typing import Any, ClassVar, Final
 from unittest import SkipTest
 
 from dscheck.common.errors import DscheckError
-from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+from dscheck.testing.concurrency.execution.fingerprints import Locks, take_fingerprint
 from dscheck.testing.handlers.comparison.effects import Call
 from dscheck.testing.handlers.comparison.outcomes import Outcome
 from dscheck.testing.handlers.databases.base import Store, Table

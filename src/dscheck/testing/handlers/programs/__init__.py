@@ -1,8 +1,6 @@
 """Unmodified programs in other processes, whose statements come through the relay. This needs Linux.
 
-* `server`: `serve`, which starts a user's HTTP server.
-* `command`: `command`, a handler that runs a program to its end.
-* `program`: what both have in common.
+* `program`: what the programs of `serve` and `command` have in common.
 * `idleness`: decides from its threads whether a program is idle.
 * `timers`: reads the timeout of a sleeping thread.
 * `sockets`: lists a program's connections.

@@ -17,8 +17,8 @@ from dscheck.checker.notation.precision import label_variable
 from dscheck.checker.notation.run import Place, name_holder
 from dscheck.checker.notation.shapes import Part, has_parts
 from dscheck.checker.notation.variables import variables_of
-from dscheck.checker.rules.conjunctions.purity import Purity
 from dscheck.checker.rules.profiler import MethodCost
+from dscheck.checker.rules.purity import Purity
 from dscheck.checker.rules.slot import Group, Slot
 from dscheck.checker.search.diagnostics.fast_paths import lines
 from dscheck.checker.search.diagnostics.fast_paths.evidence import Line, Restart
