@@ -281,7 +281,7 @@ def test_open_pools_and_an_address_in_the_options(project, kind):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("set_up", OWN_SET_UPS)
 def test_a_set_up_without_the_fixture_is_refused(project, set_up):
     project.add_all_aliases("sqlite")
@@ -290,7 +290,7 @@ def test_a_set_up_without_the_fixture_is_refused(project, set_up):
     assert " passed" not in output
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_own_set_up_may_extend_the_fixture(project):
     project.add_database("default", "sqlite")
     (races := project.folder / "races").mkdir()
@@ -299,7 +299,7 @@ def test_an_own_set_up_may_extend_the_fixture(project):
     assert "1 passed" in project.run("sqlite", FIXTURE, "races")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_own_set_up_may_have_a_database_that_django_does_not_use(project):
     project.add_database("default", "sqlite")
     assert "1 passed" in project.run("sqlite", write_fixture("assert db.url"), tests=EMPTY_TEST)
@@ -319,7 +319,7 @@ def test_an_alias_without_a_test_database_is_refused(project):
     assert "the alias 'reports' has no test database" in project.run("sqlite", FIXTURE, tests=tests)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_set_up_that_first_imports_dscheck_is_refused_too(project):
     project.add_database("default", "sqlite")
     header = HEADER.replace("from dscheck.testing import database", "").replace("db = database({url!r})", "")
