@@ -9,7 +9,6 @@ use dscheck_history::sessions::{
     Requirements, StalenessBounds, StalenessWitness, ViewViolation,
 };
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 use pyo3::buffer::{Element, PyBuffer};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -365,7 +364,7 @@ impl Accesses {
             let measure_key = if by_time { sessions::time_behind } else { sessions::versions_behind };
             items.iter().flat_map(|object: &KeyHistory| measure_key(object, &span)).collect()
         });
-        all.sort_by_integer(|lag| lag.access);
+        all.sort_by_key(|lag| lag.access);
         let access = bytes(py, all.iter().map(|lag| i64::from(inner.input_index[lag.access as usize])));
         (access, bytes(py, all.iter().map(|lag| lag.lower)), bytes(py, all.iter().map(|lag| lag.upper)))
     }

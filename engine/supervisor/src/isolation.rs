@@ -15,7 +15,6 @@ use std::os::unix::fs::{chroot, symlink};
 use std::path::{Path, PathBuf};
 
 use dscheck_util::random::Random;
-use dscheck_util::sorting::SharedSort;
 
 use super::os::{self, FailedCall, check};
 
@@ -76,7 +75,7 @@ pub fn mount_aliases(mut aliases: Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
         return Err(io::Error::other("this process is not in namespaces of its own"));
     }
     // An alias may lie within another, or hide the folder of another.
-    aliases.sort_short_by(|one, other| one.1.cmp(&other.1));
+    aliases.sort_by(|one, other| one.1.cmp(&other.1));
     let open = |(folder, alias): (PathBuf, PathBuf)| Some((os::open_handle(&folder, true).ok()?, alias));
     let originals: Vec<_> = aliases.into_iter().filter_map(open).collect();
     for (original, alias) in originals {

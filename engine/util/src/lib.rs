@@ -4,7 +4,7 @@
 //!   `replicas` (copies that follow their original).
 //! * Hash tables that number their keys: `dense_ids`, and `interner` with its `buckets`.
 //! * Graphs: `digraph` (orders, cycles and paths), `components` (strongly connected ones).
-//! * Other algorithms: `hashing`, `random`, `sorting`, `shards`, `minimization` (of a violating input),
+//! * Other algorithms: `hashing`, `random`, `shards`, `minimization` (of a violating input),
 //!   `hitting_sets`.
 //! * Resources: `budget` (time, memory and Ctrl-C), `work` (a limit that needs no clock), `memory` (what the
 //!   process uses), `large_pages`, `threads`.
@@ -26,7 +26,6 @@ pub mod random;
 pub mod records;
 pub mod replicas;
 pub mod shards;
-pub mod sorting;
 pub mod threads;
 pub mod varint;
 pub mod work;

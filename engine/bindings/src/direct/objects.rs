@@ -5,7 +5,6 @@
 use std::mem::take;
 use std::ops::Range;
 
-use dscheck_util::sorting::SharedSort;
 use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PySet, PyTuple};
@@ -132,7 +131,7 @@ impl DirectState {
                     let position: usize = if cell.has_positions { entry.get_item(1)?.extract()? } else { 0 };
                     entries.push((position, key, entry.get_item(0)?));
                 }
-                entries.sort_short_by_key(|(position, ..)| *position);
+                entries.sort_by_key(|(position, ..)| *position);
                 for (_, key, value) in entries {
                     let value = self.thaw_part(value, site, Some(Step::Key(&key)), former, thawed)?;
                     children.extend([key, value]);
@@ -165,7 +164,7 @@ impl DirectState {
         let member = |slot: u32| Some((slot, self.slots[slot as usize].member.as_ref()?.bind(py).clone()));
         let mut members = Vec::with_capacity(cell.present.len());
         members.extend(cell.present.iter().copied().filter_map(member));
-        members.sort_by_integer(|(slot, _)| self.slots[*slot as usize].rank);
+        members.sort_by_key(|(slot, _)| self.slots[*slot as usize].rank);
         members
     }
 

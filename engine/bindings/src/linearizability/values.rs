@@ -5,7 +5,6 @@
 //! and `typed_key` gets only the other parts.
 
 use dscheck_util::hashing::{FastMap, hash};
-use dscheck_util::sorting::SharedSort;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyDict, PyFloat, PyFrozenSet, PyInt, PyString, PyTuple};
 
@@ -94,7 +93,7 @@ fn compare_unordered(first: &Object, second: &Object, typed_key: &Object, depth:
         for item in list_unordered(value)? {
             side.push((compute_hash(&item, typed_key, depth).ok()?, item));
         }
-        side.sort_short_by_key(|(hash, _)| *hash);
+        side.sort_by_key(|(hash, _)| *hash);
     }
     for ((left_hash, left), (right_hash, right)) in sides[0].iter().zip(&sides[1]) {
         if left_hash != right_hash {

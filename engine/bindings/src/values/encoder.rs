@@ -19,7 +19,6 @@ use std::mem::take;
 use std::ops::Range;
 
 use dscheck_util::hashing::{FastMap, FastSet};
-use dscheck_util::sorting::SharedSort;
 use dscheck_util::varint::write_varint;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PySet, PyString, PyTuple};
@@ -484,7 +483,7 @@ impl Encoder {
             let objects: Vec<_> = listed.iter().step_by(stride).collect();
             order = hooks()?.sort_objects.bind(stack.root.py()).call1((objects, stack.root))?.extract()?;
         } else {
-            order.sort_short_by_key(|&index| &keys[index]);
+            order.sort_by_key(|&index| &keys[index]);
         }
         let sorted = order.into_iter().flat_map(|index| &listed[index * stride..(index + 1) * stride]);
         stack.children.splice(range, sorted.cloned());
@@ -581,7 +580,7 @@ impl Encoder {
         let ends = starts[1..].iter().copied().chain([end]);
         let mut parts: SmallVec<Range<usize>, 8> =
             starts.iter().zip(ends).map(|(&start, end)| start..end).collect();
-        parts.sort_short_by_key(|part| &self.key[part.clone()]);
+        parts.sort_by_key(|part| &self.key[part.clone()]);
         parts.into_iter().for_each(|part| self.key.extend_from_within(part));
         self.key.drain(first..end);
     }

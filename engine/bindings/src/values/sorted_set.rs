@@ -7,7 +7,6 @@
 use std::ffi::c_void;
 use std::ptr::null_mut;
 
-use dscheck_util::sorting::SharedSort;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyInt, PyList, PySet, PyString, PyTuple};
@@ -75,7 +74,7 @@ fn list_sorted<'py>(set: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>>
         }
     } else if members.iter().all(Bound::is_exact_instance_of::<PyString>) {
         // SAFETY: both are strings, whose comparison cannot fail.
-        members.sort_short_by(|a, b| unsafe { ffi::PyUnicode_Compare(a.as_ptr(), b.as_ptr()) }.cmp(&0));
+        members.sort_by(|a, b| unsafe { ffi::PyUnicode_Compare(a.as_ptr(), b.as_ptr()) }.cmp(&0));
         return Ok(members);
     } else if members.iter().all(Bound::is_exact_instance_of::<PyInt>) {
         let list = PyList::new(py, members)?;

@@ -15,7 +15,6 @@
 //! for which to show the cycle.
 
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 
 use super::facts::{AmbiguousRead, Facts};
 use super::polygraph::{ReadCandidates, TransactionOrder};
@@ -98,7 +97,7 @@ impl<'a> Excluder<'a> {
         positions: &[u32],
     ) -> Self {
         let ReadCandidates { mut visible_writers, .. } = order.candidates(read, must_see);
-        visible_writers.sort_short_by_key(|&writer| std::cmp::Reverse(positions[writer as usize]));
+        visible_writers.sort_by_key(|&writer| std::cmp::Reverse(positions[writer as usize]));
         Excluder { order, reader: read.reader, visible_writers }
     }
 
@@ -117,7 +116,7 @@ impl<'a> Excluder<'a> {
 /// Removes and returns the writer that the read most plausibly had. In order of importance, that is one that
 /// does not follow the read, one that only real time rules out, and the latest one.
 fn take_most_plausible(exclusions: &mut Vec<Exclusion>, reader: u32, positions: &[u32]) -> Option<u32> {
-    exclusions.sort_short_by_key(|exclusion| {
+    exclusions.sort_by_key(|exclusion| {
         (exclusion.excluded_by != reader, exclusion.needs_real_time, positions[exclusion.writer as usize])
     });
     exclusions.pop().map(|exclusion| exclusion.writer)
@@ -125,7 +124,7 @@ fn take_most_plausible(exclusions: &mut Vec<Exclusion>, reader: u32, positions: 
 
 fn group_by_reason(read: &AmbiguousRead, mut exclusions: Vec<Exclusion>) -> Vec<ExcludedWriters> {
     let reason = |exclusion: &Exclusion| (exclusion.excluded_by, exclusion.needs_real_time);
-    exclusions.sort_short_by_key(reason);
+    exclusions.sort_by_key(reason);
     let merge = |group: &[Exclusion]| {
         let count = group.iter().filter(|exclusion| exclusion.writer != 0).count() as u32;
         let (excluded_by, needs_real_time) = reason(&group[0]);

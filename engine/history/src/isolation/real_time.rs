@@ -15,7 +15,6 @@
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::csr::Csr;
-use dscheck_util::sorting::SharedSort;
 
 use super::cycle_classes::{AutomatonState, CycleClass, STATE_COUNT, reachable_states};
 use super::graph::{DATA, DependencyGraph, HUB, INFERRED_WW, PREDICATE, RW, WR, WW};
@@ -47,7 +46,7 @@ impl EarliestCompletions {
         let previous_states = invert_transitions(class, &states);
         let mut completed: Vec<u32> = (1..graph.transaction_count as u32).collect();
         completed.retain(|&txn| graph.returned[txn as usize] != i64::MAX);
-        completed.sort_by_integer(|&txn| graph.returned[txn as usize]);
+        completed.sort_by_key(|&txn| graph.returned[txn as usize]);
         let mut worklist: Vec<(u32, AutomatonState)> = Vec::new();
         for end_txn in completed {
             let completion = graph.returned[end_txn as usize];

@@ -18,7 +18,6 @@
 //! although it differs from the replay, and so is only counted as unknown.
 
 use dscheck_util::hashing::{FastMap, FastSet};
-use dscheck_util::sorting::SharedSort;
 
 use super::transactions::TransactionColumns;
 use crate::reading::{APPEND, ATOM_BASE, COMPOUND_BASE, FAIL, NEVER, NIL, OK, READ, WRITE};
@@ -417,9 +416,9 @@ impl Replay<'_> {
     fn check_real_time_order(&mut self, rows: &[u32]) {
         let mut returned: Vec<u32> =
             rows.iter().copied().filter(|&row| self.columns.returned[row as usize] != NEVER).collect();
-        returned.sort_by_integer(|&row| self.columns.returned[row as usize]);
+        returned.sort_by_key(|&row| self.columns.returned[row as usize]);
         let mut invoked = rows.to_vec();
-        invoked.sort_by_integer(|&row| self.columns.invoked[row as usize]);
+        invoked.sort_by_key(|&row| self.columns.invoked[row as usize]);
         // Of the transactions that have completed so far, the one with the greatest commit timestamp.
         let mut latest: Option<u32> = None;
         let mut index = 0;

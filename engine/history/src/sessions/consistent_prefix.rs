@@ -26,7 +26,6 @@
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::digraph::Digraph;
-use dscheck_util::sorting::SharedSort;
 
 use super::accesses::Accesses;
 use super::exhaustive;
@@ -172,7 +171,7 @@ fn version_orders_of(
     let key_writers = |key| {
         let mut writers: Vec<u32> =
             orders.key_writes(key).iter().map(|&index| units.by_access[index as usize]).collect();
-        writers.sort_by_integer(|&unit| position[commit_node(unit) as usize]);
+        writers.sort_by_key(|&unit| position[commit_node(unit) as usize]);
         writers.dedup();
         writers
     };

@@ -15,8 +15,6 @@
 //! versions *conflict* if each must precede the other, and a history is linearizable unless two do (Gibbons
 //! and Korach 1997). Each conflicting pair needs some least delta, and the result is the maximum of these.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::version_orders::OrderKind;
 use super::versions::{KeyHistory, LatestTwo, Version};
 
@@ -124,7 +122,7 @@ pub fn delta_for_order(history: &KeyHistory, order: &[u32]) -> StalenessBounds {
 fn delta_over_all_orders(history: &KeyHistory) -> StalenessBounds {
     let versions = &history.versions;
     let mut by_finish: Vec<u32> = (0..versions.len() as u32).collect();
-    by_finish.sort_by_integer(|&id| versions[id as usize].finish);
+    by_finish.sort_by_key(|&id| versions[id as usize].finish);
     let finishes: Vec<i64> = by_finish.iter().map(|&id| versions[id as usize].finish).collect();
     let mut worst = StalenessBounds { lower: 0, upper: 0, witness: StalenessWitness::None };
     let mut latest = latest_invocations(history, &by_finish, 0);

@@ -18,7 +18,6 @@
 use std::collections::HashSet;
 
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 
 use super::versions::{KeyHistory, Version};
 
@@ -157,7 +156,7 @@ fn next_versions(
             enabled.push(index);
         }
     }
-    enabled.sort_short_by_key(|&index| (versions[index].zone_start(), index));
+    enabled.sort_by_key(|&index| (versions[index].zone_start(), index));
     Some((enabled, earliest_finish))
 }
 

@@ -14,7 +14,6 @@
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::digraph::Digraph;
-use dscheck_util::sorting::SharedSort;
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::units::{Units, commit_node, snapshot_node};
@@ -87,7 +86,7 @@ fn sort_versions(accesses: &Accesses, orders: &KnownOrders) -> Vec<Vec<u32>> {
     let mut versions = vec![Vec::new(); accesses.key_count];
     for key in (0..accesses.key_count).filter(is_total) {
         versions[key] = orders.key_writes(key).to_vec();
-        versions[key].sort_by_integer(|&write| orders.rank[write as usize]);
+        versions[key].sort_by_key(|&write| orders.rank[write as usize]);
     }
     versions
 }

@@ -11,7 +11,6 @@
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::digraph::Digraph;
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::guarantees::GuaranteeViolation;
@@ -232,7 +231,7 @@ impl SessionScan<'_> {
         budget: &Budget,
     ) -> Result<(), StopReason> {
         let mut by_key: Vec<(u32, Vec<Constraint>)> = constraints.drain().collect();
-        by_key.sort_by_integer(|&(key, _)| key);
+        by_key.sort_by_key(|&(key, _)| key);
         for (key, key_constraints) in by_key {
             budget.poll()?;
             let writes = self.orders.key_writes(key as usize);

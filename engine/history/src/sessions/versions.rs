@@ -11,8 +11,6 @@
 //! This version's `start` is 0. Its `finish` is 20, since a read had returned it by then. Its `last_read` is
 //! 50: without stale reads, it was still current at that time.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::version_orders::{KnownOrders, OrderKind};
 
@@ -169,13 +167,13 @@ pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clo
             let mut unordered_count = 0;
             match order_kind {
                 OrderKind::Total => {
-                    writes.sort_by_integer(|&access| orders.rank[access as usize]);
+                    writes.sort_by_key(|&access| orders.rank[access as usize]);
                     unordered_count =
                         writes.iter().filter(|&&access| accesses.is_unordered[access as usize]).count();
                     let ordered_count = writes.len() - unordered_count;
-                    writes[ordered_count..].sort_by_integer(|&access| end[access as usize]);
+                    writes[ordered_count..].sort_by_key(|&access| end[access as usize]);
                 }
-                _ => writes.sort_by_integer(|&access| begin[access as usize]),
+                _ => writes.sort_by_key(|&access| begin[access as usize]),
             }
             let mut versions = vec![Version::unread(INITIAL, i64::MIN, i64::MIN)];
             for &write in &writes {

@@ -13,7 +13,6 @@
 //! contents have equal fingerprints in any order of changes.
 
 use dscheck_util::hashing::{FastMap, hash};
-use dscheck_util::sorting::SharedSort;
 
 use super::operation::{Comparison, Entry, Field, Key, Lifetime, Origin, Schema, Span};
 
@@ -176,7 +175,7 @@ impl Cells {
         if constraints.is_empty() {
             return 0;
         }
-        constraints.sort_short();
+        constraints.sort();
         *self.constraint_numbers.entry(constraints).or_insert_with_key(|constraints| {
             self.constraints.push(constraints.clone());
             self.constraints.len() as u32 - 1

@@ -26,7 +26,6 @@
 use std::mem::take;
 
 use dscheck_util::budget::{Budget, StopReason};
-use dscheck_util::sorting::SharedSort;
 
 use super::cells::Cells;
 use super::compile::Compiled;
@@ -134,7 +133,7 @@ impl Checker<'_> {
         versions: Versions,
         linearized: &mut Vec<Linearization>,
     ) -> Result<Option<Decision>, StopReason> {
-        groups.sort_short_by_key(Vec::len); // a small one has a simpler witness
+        groups.sort_by_key(Vec::len); // a small one has a simpler witness
         let mut undecided = Vec::new();
         for group in groups {
             let operations = group.iter().map(|&index| operations[index]).collect();
@@ -220,7 +219,7 @@ impl Checker<'_> {
         // The other keys make revisions too, so those of one key are not consecutive.
         let versions = if problem.versions.are_revisions() { Versions::Revisions } else { problem.versions };
         // Sort by the index of the first conflict on the key. Keys without a conflict come last.
-        open_keys.sort_short_by_key(|&key| {
+        open_keys.sort_by_key(|&key| {
             (conflicts.iter().take_while(|conflict| conflict.key != Some(key)).count(), key)
         });
         // However large the component is, each round checks two projections.

@@ -7,7 +7,6 @@ use std::mem::swap;
 use std::sync::Arc;
 
 use dscheck_util::hashing::{FastMap, hash};
-use dscheck_util::sorting::SharedSort;
 use smallvec::SmallVec;
 
 use super::heap::{Object, Order, Origin};
@@ -374,7 +373,7 @@ impl Machine<'_> {
         let mut items = self.heap.take_vec();
         let LoadedCell { present, listed, .. } = &mut self.states.current.cells[id as usize];
         listed.clone_from(present);
-        listed.sort_by_integer(|&slot| program.slots[slot as usize].rank);
+        listed.sort_by_key(|&slot| program.slots[slot as usize].rank);
         match cell.form {
             Form::Set => items.extend(listed.iter().map(|&slot| program.slots[slot as usize].member)),
             Form::Dict => {
@@ -386,7 +385,7 @@ impl Machine<'_> {
                     entries.push((entry.get(1).copied().unwrap_or_default(), key, entry[0]));
                 }
                 if cell.has_positions {
-                    entries.sort_short_by_key(|&(position, ..)| position);
+                    entries.sort_by_key(|&(position, ..)| position);
                 }
                 entries.iter().for_each(|&(_, key, value)| items.extend([key, value]));
             }

@@ -14,7 +14,6 @@ use std::collections::VecDeque;
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::components::FilteredGraph;
-use dscheck_util::sorting::SharedSort;
 
 use super::fairness::{Acceptance, Fairness};
 use super::pending::PendingStates;
@@ -46,7 +45,7 @@ pub fn build_lasso(
 ) -> Result<Lasso, StopReason> {
     let rank = |node: u32| pending.ranks[region.states[node as usize] as usize];
     let mut starts = nodes.to_vec();
-    starts.sort_short_by_key(|&node| rank(node));
+    starts.sort_by_key(|&node| rank(node));
     let mut finder = CycleFinder {
         region,
         component_of,

@@ -13,8 +13,6 @@
 //! of methods, each of which is cached in a decision tree that numbers its results. The key has those
 //! numbers, followed by the (slot, value) pairs of the nonzero slots that the view does not hide.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::block::BLOCK_STATES;
 use super::session::{SearchError, Session};
 use super::task::{Context, Queries, Task};
@@ -161,7 +159,7 @@ impl<'a> KeyBuilder<'a> {
             let slots = self.snapshot.layout.slots_in(position, word & kept);
             self.cells.extend(slots.map(|(slot, field)| [slot, field.get(words)]));
         }
-        self.cells.sort_by_integer(|&[slot, _]| slot);
+        self.cells.sort_by_key(|&[slot, _]| slot);
         Some([&self.results, self.cells.as_flattened()].concat().into())
     }
 

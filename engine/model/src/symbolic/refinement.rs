@@ -25,7 +25,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
 
 use dscheck_util::hashing::FastSet;
-use dscheck_util::sorting::SharedSort;
 
 use super::compile::{CompiledTree, compile};
 use super::mdd::{EMPTY, SetId};
@@ -117,7 +116,7 @@ impl SymbolicSpace {
         }
         let mut new_slots: Vec<(u32, u32)> = positions.into_iter().collect();
         // Insert from the last position to the first, because an insertion shifts all later positions.
-        new_slots.sort_short_by_key(|&(_, position)| Reverse(position));
+        new_slots.sort_by_key(|&(_, position)| Reverse(position));
         for (slot, position) in new_slots {
             self.mdd.order.insert(abstract_slot(slot) + 1, position);
             self.mdd.order.insert(abstract_slot(slot), position);

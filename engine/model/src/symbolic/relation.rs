@@ -15,7 +15,6 @@
 //! has an example.
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::order::VariableOrder;
 use crate::rules::RuleSet;
@@ -299,7 +298,7 @@ impl Relations {
     /// Merges the rows of one value, so that each new value has one row, which goes on with the sum of their
     /// next lines. `UNDEFINED` rows stay separate, because their true new values may differ.
     pub(crate) fn merge_rows(&mut self, order: &VariableOrder, mut rows: Vec<Row>) -> Vec<Row> {
-        rows.sort_by_integer(|row| row.after);
+        rows.sort_by_key(|row| row.after);
         let mut merged_rows = Vec::new();
         for group in rows.chunk_by(|row, other| row.after == other.after) {
             if group[0].after == UNDEFINED {

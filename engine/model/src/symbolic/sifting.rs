@@ -15,7 +15,6 @@
 use std::sync::Arc;
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::abort::AbortFlag;
 use super::mdd::{EMPTY, Edge, Mdd, SetId, UNIT};
@@ -122,7 +121,7 @@ impl Sifter<'_> {
             let mut slots = self.order.clone();
             let sizes: FastMap<u32, usize> =
                 self.order.iter().zip(&self.levels).map(|(&slot, level)| (slot, level.len())).collect();
-            slots.sort_short_by_key(|slot| std::cmp::Reverse(sizes[slot]));
+            slots.sort_by_key(|slot| std::cmp::Reverse(sizes[slot]));
             for slot in slots {
                 if self.effort > max_effort || self.abort.is_aborted() {
                     return;

@@ -5,7 +5,6 @@
 //! `swap` keeps the counts up to date.
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 pub struct Spans {
     /// The first and last position of each footprint.
@@ -21,7 +20,7 @@ impl Spans {
         let positions: FastMap<u32, usize> =
             order.iter().enumerate().map(|(position, &slot)| (slot, position)).collect();
         let mut sets: Vec<Vec<u32>> = footprints.into_iter().map(|(_, slots)| slots).collect();
-        sets.sort_short();
+        sets.sort();
         sets.dedup();
         sets.retain(|slots| !slots.is_empty());
         let mut spans =

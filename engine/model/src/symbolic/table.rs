@@ -11,7 +11,6 @@
 //! To fill the table, call `reset`, add the entries of each relation with `cell_mut`, and call `finish`.
 
 use dscheck_util::hashing::FastSet;
-use dscheck_util::sorting::SharedSort;
 
 use super::abort::AbortFlag;
 use super::compile::FootprintId;
@@ -152,7 +151,7 @@ impl RuleTable {
             }
             for steps in [&mut cell.steps, &mut cell.new_steps] {
                 *steps = relations.merge_rows(order, std::mem::take(steps));
-                steps.sort_by_integer(|row| row.after as usize != value);
+                steps.sort_by_key(|row| row.after as usize != value);
             }
             cell.probes.finish(order, relations);
             cell.failures.finish(order, relations);

@@ -19,8 +19,6 @@
 //! If the method makes member choices, so does the check: the branches that choose one member are compared with
 //! those that choose its image. Only if these differ are all branches compared at once.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::evaluation::{Change, Selection, TreeBranch};
 use super::images::{Permutation, Symmetry};
 use crate::expand::{Miss, MissingRule};
@@ -245,8 +243,8 @@ impl<'a> SymmetryCheck<'a> {
                 check.observe_permuted(permutation, inverse, observation)
             })?);
         }
-        changes.sort_short();
-        permuted_changes.sort_short();
+        changes.sort();
+        permuted_changes.sort();
         Ok(changes == permuted_changes)
     }
 
@@ -351,7 +349,7 @@ impl<'a> SymmetryCheck<'a> {
             change.sort_unstable();
             effects.push((change, outcome.blind_updates.clone()));
         }
-        effects.sort_short();
+        effects.sort();
         Some(effects)
     }
 

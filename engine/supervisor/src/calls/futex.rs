@@ -6,8 +6,6 @@
 
 use std::io;
 
-use dscheck_util::sorting::SharedSort;
-
 use super::Action;
 use crate::Supervisor;
 use crate::thread::{Call, Event, State, Thread, Wait};
@@ -74,7 +72,7 @@ impl Supervisor {
                 _ => {}
             }
         }
-        waiters.sort_short_by_key(|(since, _)| *since);
+        waiters.sort_by_key(|(since, _)| *since);
         waiters.truncate(limit as usize);
         waiters.iter_mut().for_each(|(_, thread)| wake(thread));
         waiters.len() as i64

@@ -46,8 +46,6 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use dscheck_util::sorting::SharedSort;
-
 use super::Overlay;
 use super::clock::Time;
 pub use content::BLOCK;
@@ -372,7 +370,7 @@ impl Disk {
                 }
             }
         }
-        files.sort_short_by(|(one, _), (other, _)| one.cmp(other));
+        files.sort_by(|(one, _), (other, _)| one.cmp(other));
         files.dedup_by(|(one, _), (other, _)| one == other); // one folder may lie within another
         files
     }

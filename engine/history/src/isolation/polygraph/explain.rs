@@ -20,7 +20,6 @@
 //! A link is given by its index in `Polygraph::links`.
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::encoding::{DecisionReason, NO_DECISION, Polygraph, WriteOrder};
 use crate::isolation::weak::{BaseOrder, EdgeReason, emit_base_edges};
@@ -101,7 +100,7 @@ impl<'a, 'b> Explainer<'a, 'b> {
                 lemmas.push(Justification { decision, path: Vec::new(), closing: None });
             }
         }
-        lemmas.sort_short_by_key(|lemma| lemma.decision);
+        lemmas.sort_by_key(|lemma| lemma.decision);
         lemmas
     }
 

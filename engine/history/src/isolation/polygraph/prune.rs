@@ -22,7 +22,6 @@ use std::rc::Rc;
 
 use dscheck_util::budget::{Budget, StopReason};
 use dscheck_util::digraph::Digraph;
-use dscheck_util::sorting::SharedSort;
 
 use super::ambiguous_reads::propagate_reads;
 use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
@@ -201,7 +200,7 @@ fn collect_open_pairs(
                 open_pairs.extend(concurrent.filter(|&pair| polygraph.needs_ordering(pair)));
             }
             if polygraph.has_antidependencies() && !polygraph.readers(key, earlier).is_empty() {
-                next.sort_by_integer(|&later| position[polygraph.commit(later) as usize]);
+                next.sort_by_key(|&later| position[polygraph.commit(later) as usize]);
                 for later in minimal_writers(polygraph, reach, key, &next) {
                     let reason =
                         if earlier == 0 { DecisionReason::Given } else { DecisionReason::WriteCycle };

@@ -12,8 +12,6 @@
 //! The presence interval of `a` is 2 to 6, and that of `b` begins at 5 and never ends. Together they cover
 //! all of 3 to 8, so the bag was never empty in that time, and the history is violated.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::values::{Value, Values};
 use crate::linearizability::verdict::{Rule, Verdict};
 
@@ -46,7 +44,7 @@ pub fn check(values: &Values) -> Verdict {
 /// It is greedy: of the intervals that contain the first uncovered gap, it takes the one that ends last.
 pub fn find_cover<'a>(candidates: impl Iterator<Item = &'a Value>, from: u32, to: u32) -> Vec<u32> {
     let mut candidates: Vec<&Value> = candidates.collect();
-    candidates.sort_by_integer(|value| value.put_window.to);
+    candidates.sort_by_key(|value| value.put_window.to);
     let mut candidates = candidates.into_iter().peekable();
     let (mut puts, mut position) = (Vec::new(), from);
     while position < to {

@@ -29,7 +29,6 @@
 //! An add may return true (the element was new), false (it was present already), or neither.
 
 use dscheck_util::dense_ids::DenseIds;
-use dscheck_util::sorting::SharedSort;
 
 use crate::linearizability::history::{Event, OPEN, Operation, Response, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
@@ -101,7 +100,7 @@ impl<'a> GrowOnlySetChecker<'a> {
                 checker.reads.push(SetRead { op_index, contents });
             }
         }
-        checker.reads.sort_short_by_key(|read| read.contents.len());
+        checker.reads.sort_by_key(|read| read.contents.len());
         Ok(checker)
     }
 

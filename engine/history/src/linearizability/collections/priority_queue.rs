@@ -21,8 +21,6 @@
 //!
 //! So `check` visits the values from the highest priority down, and marks their presence intervals in `Gaps`.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::bag::Gaps;
 use super::values::{Value, Values, Window};
 use crate::linearizability::verdict::{Rule, Verdict};
@@ -39,7 +37,7 @@ pub fn check(values: &Values, least_first: bool) -> Verdict {
         return Verdict::NotApplicable;
     }
     let mut by_priority: Vec<(i64, u32)> = entries.iter().map(|value| value.code).zip(0_u32..).collect();
-    by_priority.sort_by_integer(|&(code, _)| if least_first { code } else { -code });
+    by_priority.sort_by_key(|&(code, _)| if least_first { code } else { -code });
     let read_offsets = values.read_offsets();
     let mut gaps = Gaps::new(values.end + 1);
     let has_free_gap = |window: Window, gaps: &mut Gaps| {

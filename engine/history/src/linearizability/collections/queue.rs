@@ -22,8 +22,6 @@
 //! certainly present. Each value can be placed wholly before or wholly after that point, whatever the order
 //! of the values.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::bag;
 use super::values::{NONE, Read, Value, Values, Window};
 use crate::linearizability::history::Event;
@@ -45,8 +43,8 @@ fn find_fifo_violation(values: &Values) -> Option<Verdict> {
     let entries = &values.values;
     let mut by_end: Vec<u32> = (0..entries.len() as u32).collect();
     let mut by_begin = by_end.clone();
-    by_end.sort_by_integer(|&value_id| entries[value_id as usize].put_window.to);
-    by_begin.sort_by_integer(|&value_id| entries[value_id as usize].put_window.from);
+    by_end.sort_by_key(|&value_id| entries[value_id as usize].put_window.to);
+    by_begin.sort_by_key(|&value_id| entries[value_id as usize].put_window.from);
     // The candidates for b are visited by the start of their puts. Of the values that were put before b, the
     // one that is taken last is the best candidate for a; that is `latest`.
     let mut earlier = by_end.iter().map(|&value_id| &entries[value_id as usize]).peekable();
@@ -160,7 +158,7 @@ fn head_periods(values: &Values) -> Result<Vec<HeadPeriod>, Verdict> {
         .map(|(value_id, value)| HeadPeriod { value_id, window: period(value) })
         .collect();
     periods.retain(|period| period.window.from < period.window.to);
-    periods.sort_by_integer(|period| period.window.from);
+    periods.sort_by_key(|period| period.window.from);
     for pair in periods.windows(2) {
         let (previous, next) = (pair[0], pair[1]);
         if next.window.from < previous.window.to {

@@ -16,7 +16,6 @@
 
 use dscheck_util::csr::RowOffsets;
 use dscheck_util::dense_ids::DenseIds;
-use dscheck_util::sorting::SharedSort;
 
 use crate::linearizability::history::{Event, OPEN, Operation, Role};
 use crate::linearizability::verdict::{Rule, Verdict};
@@ -278,7 +277,7 @@ impl<'a> Values<'a> {
         let mut untaken: Vec<usize> =
             (0..self.values.len()).filter(|&index| self.values[index].take == NONE).collect();
         if assumption != PendingTakes::Unlimited {
-            untaken.sort_by_integer(|&index| self.values[index].put_window.to);
+            untaken.sort_by_key(|&index| self.values[index].put_window.to);
         }
         if assumption == PendingTakes::NewestValues {
             untaken.drain(..untaken.len().saturating_sub(self.pending_takes.len()));

@@ -17,8 +17,6 @@
 
 use std::collections::HashSet;
 
-use dscheck_util::sorting::SharedSort;
-
 use super::oracle::{SearchStop, StepOracle};
 use super::timeline::SearchOperation;
 use crate::reading::NEVER;
@@ -343,7 +341,7 @@ impl ProgramOrders {
                 operations.into_iter().map(|operation| ObjectOperation { operation, object: object as u32 }),
             );
         }
-        items.sort_short_by_key(|item| (item.operation.process, item.operation.invoked, item.operation.row));
+        items.sort_by_key(|item| (item.operation.process, item.operation.invoked, item.operation.row));
         let mut process = None;
         for item in items {
             if process != Some(item.operation.process) {
@@ -365,7 +363,7 @@ impl ProgramOrders {
             }
         }
         // Of several interchangeable pending operations, the search then uses the one invoked first.
-        processes.pending.sort_by_integer(|pending| pending.item.operation.invoked);
+        processes.pending.sort_by_key(|pending| pending.item.operation.invoked);
         processes
     }
 }

@@ -14,7 +14,6 @@
 //! The encoding is canonical: two values are equal exactly if their encodings are. So a key can be hashed and
 //! compared without decoding it.
 
-use dscheck_util::sorting::SharedSort;
 use dscheck_util::varint::{try_read_varint, write_varint};
 
 use crate::reading::pool::{ATOM_BASE, COMPOUND_BASE, Kind, NIL, Pool};
@@ -72,7 +71,7 @@ fn write_compound(into: &mut Vec<u8>, pool: &Pool, code: i64) {
     // Sort by encoding, because the order of codes differs between pools.
     let entries = items.chunks(if kind == Kind::Map { 2 } else { 1 });
     let mut entries: Vec<_> = entries.map(|entry| encoded(pool, entry)).collect();
-    entries.sort_short();
+    entries.sort();
     into.extend(entries.concat());
 }
 

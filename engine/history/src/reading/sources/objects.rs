@@ -8,8 +8,6 @@
 //!
 //! A field that is a list or an object is checked for valid syntax, and stays text.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::{Cells, Kind, Split, Splitter};
 use crate::reading::json::{Json, parse_string};
 use crate::reading::numbers::spell_float;
@@ -203,7 +201,7 @@ fn check_object<'a>(text: &mut Text<'a>, fields: &mut Vec<Field<'a>>, depth: u32
     let base = fields.len();
     scan_fields(text, fields, depth)?;
     let own = &mut fields[base..];
-    own.sort_short_by(|one, other| (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name)));
+    own.sort_by(|one, other| (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name)));
     let has_duplicate = own.windows(2).any(|pair| pair[0].name == pair[1].name);
     fields.truncate(base);
     (!has_duplicate).then_some(())

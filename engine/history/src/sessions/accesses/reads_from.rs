@@ -11,7 +11,6 @@
 
 use dscheck_util::dense_ids::DenseIds;
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::columns::{AccessColumns, CAS_WRITE, FAILED_COMPARE, PENDING_CAS_READ};
 use super::{INITIAL, NONE};
@@ -126,9 +125,7 @@ impl ReadsFrom {
             for write in (0..self.key.len()).filter(|&access| columns.is_write[access] != 0) {
                 by_key[self.key[write] as usize].push(write as u32);
             }
-            by_key
-                .iter_mut()
-                .for_each(|writes| writes.sort_by_integer(|&write| columns.begin[write as usize]));
+            by_key.iter_mut().for_each(|writes| writes.sort_by_key(|&write| columns.begin[write as usize]));
         }
         let writes = &by_key[self.key[access] as usize];
         let invoked_count =

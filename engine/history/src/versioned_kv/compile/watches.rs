@@ -14,8 +14,6 @@
 //! The order is checked here, because it does not depend on any other call. Whether the events are exactly
 //! the changes at the covered revisions is checked by the search, through `Step::Watch`.
 
-use dscheck_util::sorting::SharedSort;
-
 use super::values::{Parsed, invalid};
 use super::{Call, Compiler};
 use crate::versioned_kv::conflict::Kind;
@@ -71,7 +69,7 @@ impl Compiler<'_> {
             (stream.delivered, stream.delivered_by) = (progress, origin);
         }
         // Sorting by revision and key finds a key that changes twice at one revision, which is impossible.
-        events.sort_short();
+        events.sort();
         if let Some(pair) =
             events.windows(2).find(|pair| pair[0].revision == pair[1].revision && pair[0].key == pair[1].key)
         {

@@ -8,7 +8,6 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::watches::WatchIndex;
 use super::{Observations, leading_reads};
@@ -94,7 +93,7 @@ impl<'a> Observations<'a> {
         }
         self.changes.sort_unstable_by_key(|&(event, origin)| (event.revision, origin));
         self.changes.dedup_by_key(|(event, _)| *event);
-        self.past_reads.sort_short_by_key(|&(at, origin, _)| (at, origin));
+        self.past_reads.sort_by_key(|&(at, origin, _)| (at, origin));
         self.watches = WatchIndex::new(responses);
     }
 

@@ -3,8 +3,6 @@
 
 use std::ops::Range;
 
-use dscheck_util::sorting::SharedSort;
-
 use crate::versioned_kv::operation::{Origin, WatchResponse};
 
 #[derive(Default)]
@@ -18,7 +16,7 @@ pub struct WatchIndex<'a> {
 
 impl<'a> WatchIndex<'a> {
     pub fn new(mut responses: Vec<(&'a WatchResponse, Origin)>) -> Self {
-        responses.sort_short_by_key(|&(response, origin)| (response.revisions.start, origin));
+        responses.sort_by_key(|&(response, origin)| (response.revisions.start, origin));
         let mut response_ends: Vec<i64> =
             responses.iter().map(|(response, _)| response.revisions.end).collect();
         build_interval_tree(&mut response_ends);

@@ -21,7 +21,6 @@
 use std::ops::Range;
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use super::{Search, SearchResult};
 use crate::versioned_kv::conflict::{Conflict, Kind};
@@ -115,7 +114,7 @@ impl Search<'_> {
         ranked.retain(|&index| self.is_available(index) && self.touches(index, &spans));
         // Among the wanted fillers, the one whose range ends first has the least time left. Among those that
         // are wanted later, the one with the fewest changes comes first.
-        ranked.sort_short_by_key(|index| match preferences.get(index) {
+        ranked.sort_by_key(|index| match preferences.get(index) {
             Some(Preference { wanted, .. }) if wanted.contains(&next) => (0, wanted.end),
             Some(Preference { wanted, changes }) if next < wanted.start => (2, i64::from(*changes)),
             _ => (1, 0),
@@ -166,7 +165,7 @@ impl Search<'_> {
         }
         let mut others: Vec<_> =
             fillers.iter().copied().filter(|&index| self.touches(index, wrong_keys)).collect();
-        others.sort_by_integer(|&index| self.store.is_done[index]);
+        others.sort_by_key(|&index| self.store.is_done[index]);
         candidates.extend(others);
         let Some(filler) = candidates
             .into_iter()

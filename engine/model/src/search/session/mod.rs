@@ -28,7 +28,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use dscheck_util::budget::{Limits, Poller, StopReason};
-use dscheck_util::sorting::SharedSort;
 use dscheck_util::threads::for_each_with;
 
 use super::direct::DirectQueries;
@@ -273,7 +272,7 @@ impl<'h> Session<'h> {
         self.answer_direct(direct)?;
         if !queries.updates.is_empty() {
             let mut entries = queries.updates;
-            entries.sort_short();
+            entries.sort();
             entries.dedup();
             for chunk in entries.chunks(UPDATES_PER_POLL) {
                 self.host.learn_updates(ModelRole::Model, chunk.to_vec())?;

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use dscheck_util::buckets::prefetch;
 use dscheck_util::hashing::{FastMap, FastSet, hash};
 use dscheck_util::random::Random;
-use dscheck_util::sorting::SharedSort;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -237,7 +236,7 @@ impl Corpus {
         if features.len() <= size {
             return;
         }
-        features.sort_by_integer(|feature| feature.cost);
+        features.sort_by_key(|feature| feature.cost);
         self.cost_limits[projection] = features[size].cost;
         for dropped in features.drain(size..) {
             self.positions.remove(&dropped.id);

@@ -14,7 +14,6 @@
 //! effort is limited by counts and not by time, so the result is deterministic.
 
 use dscheck_util::random::Random;
-use dscheck_util::sorting::SharedSort;
 
 use super::path::{Counterexample, Path, Violation, WalkStep};
 use super::plan::{RandomWalks, WalkPlan};
@@ -191,7 +190,7 @@ impl Shrinker<'_, '_> {
             key(session.space.read_rules().descriptions.signature(step.tree))
         };
         let mut keys: Vec<u32> = self.best.path.steps.iter().map(|step| key_of(self.session, step)).collect();
-        keys.sort_short();
+        keys.sort();
         keys.dedup();
         for removed in keys {
             let mut script = self.best.path.clone();

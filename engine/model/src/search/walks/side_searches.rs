@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 
 use dscheck_util::hashing::{FastMap, hash};
 use dscheck_util::random::Random;
-use dscheck_util::sorting::SharedSort;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, cost_of};
@@ -215,7 +214,7 @@ impl SideSearches {
     /// cheaper root now, or is no longer selected. Returns the new position of each earlier search.
     pub fn update(&mut self, rules: &RuleSet) -> Vec<Option<usize>> {
         let mut roots: Vec<&Root> = self.roots.values().collect();
-        roots.sort_by_integer(|root| i64::from(root.rounds) << Cost::BITS | i64::from(root.cost));
+        roots.sort_by_key(|root| i64::from(root.rounds) << Cost::BITS | i64::from(root.cost));
         let mut earlier: Vec<(usize, SideSearch)> = self.all.drain(..).enumerate().collect();
         let mut new_positions = vec![None; earlier.len()];
         for root in roots {

@@ -11,7 +11,6 @@ use std::mem::take;
 use std::ops::Range;
 use std::time::Duration;
 
-use dscheck_util::sorting::SharedSort;
 use dscheck_util::threads::for_each_beside;
 
 use super::generation::{Pipeline, RecentGenerations};
@@ -207,7 +206,7 @@ impl Simulation {
     fn add_finished_walks<R>(&mut self, foreground: impl FnOnce() -> R) -> R {
         let mut discoveries = take(&mut self.summary.discoveries);
         discoveries.extend(self.finished.iter_mut().filter_map(|counts| counts.discovery.take()));
-        discoveries.sort_by_integer(|discovery| discovery.walk as i64);
+        discoveries.sort_by_key(|discovery| discovery.walk);
         let side_corpora = self.walks.side_searches.all.iter_mut().map(|search| &mut search.corpus);
         let corpora = once(&mut self.walks.corpus).chain(side_corpora);
         let mut by_corpus: Vec<_> = corpora.map(|corpus| (corpus, Vec::new())).collect();
@@ -231,7 +230,7 @@ impl Simulation {
         self.add_finished_walks(answer)?;
         self.update_progress(session);
         let (rules, searches) = (&session.space.read_rules(), &mut self.walks.side_searches);
-        self.summary.clues.sort_by_integer(|clues| clues.walk as i64);
+        self.summary.clues.sort_by_key(|clues| clues.walk);
         self.summary.clues.drain(..).for_each(|clues| searches.add(rules, clues));
         let new_positions = searches.update(rules);
         self.carried.iter_mut().for_each(|walker| walker.plan.move_side_search(&new_positions));

@@ -6,7 +6,6 @@
 use std::ops::Index;
 
 use dscheck_util::hashing::FastMap;
-use dscheck_util::sorting::SharedSort;
 
 use crate::linearizability::search::timeline::Timeline;
 
@@ -76,7 +75,7 @@ impl Schedule {
             }
         }
         let mut by_invocation: Vec<u32> = (0..completed_count as u32).collect();
-        by_invocation.sort_by_integer(|&item| items[item as usize].invoked);
+        by_invocation.sort_by_key(|&item| items[item as usize].invoked);
         items.extend(pending);
         Schedule { items, by_invocation }
     }
