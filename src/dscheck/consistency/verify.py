@@ -28,7 +28,6 @@ from dscheck.common.interrupts import interruptible, reraise_interrupt
 from dscheck.common.lazy import LazyModule
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.option_names import format_option
-from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.assertions import check_assertions, has_only_assertions
@@ -70,7 +69,7 @@ from dscheck.histories.history import History
 from dscheck.histories.normalize.size_limits import size_limits
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
-from dscheck.histories.vocabulary import use_own_functions
+from dscheck.histories.vocabulary import FunctionNames, function_names
 from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical, is_own
 from dscheck.specifications.specification import Specification
 
@@ -151,11 +150,18 @@ def verify(
             operations, or the history is invalid.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set, or while a file is read into memory.
     """
-    request = from_arguments(
-        Request,
-        locals(),
+    request = Request(
+        model=model,
         consistency=split_levels(consistency),
+        workload=workload,
+        initial=initial,
+        time=time,
+        memory=memory,
+        disk=disk,
+        cluster=cluster,
         accept=parse_accepted(accept),
+        allow_vacuous=allow_vacuous,
+        strict=strict,
         reader_options={name: value for name, value in options.items() if value is not None},
     )
     with size_limits(max_line, max_size):
@@ -219,18 +225,12 @@ def _check_in_partitions(
 
 
 def _read(source: History | Source | Iterable[Any], request: Request) -> History:
-    # The readers draw conclusions from names such as `get`, which may mean something else in a user's data
-    # type. So they are given one of three values:
-    #
-    #   False  a built-in data type: the names have their usual meanings
-    #   True   a user's type that declares no meanings, or is not loaded yet: conclude nothing from a name
-    #   None   a user's type that declares what its functions do
-    has_own_functions: bool | None = False
+    names = FunctionNames.USUAL
     if has_undeclared_functions(request.model):
-        has_own_functions = True
+        names = FunctionNames.UNDECLARED
     elif is_own(request.model):
-        has_own_functions = None
-    with use_own_functions(has_own_functions):
+        names = FunctionNames.DECLARED
+    with function_names.set(names):
         return _choose_plain_or_versioned(to_history(source, **request.reader_options), request)
 
 

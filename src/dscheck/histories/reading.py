@@ -58,7 +58,14 @@ from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.files import read_head
 from dscheck.histories.sources.streams import as_regular_files, open_stream
 from dscheck.histories.validation import validate
-from dscheck.histories.vocabulary import Names, Pairs, Vocabulary, has_own_functions, use_vocabulary
+from dscheck.histories.vocabulary import (
+    Names,
+    Pairs,
+    Vocabulary,
+    has_own_functions,
+    has_usual_functions,
+    use_vocabulary,
+)
 
 if TYPE_CHECKING:
     from dscheck.common import mappings
@@ -216,10 +223,10 @@ def read(
 
 def finish_reading(history: History, vocabulary: Vocabulary) -> History:
     """Take the last steps of reading, which are the same for every source."""
-    history, is_own_type = vocabulary.finish(history), has_own_functions.get()
-    if is_own_type is False:
+    history = vocabulary.finish(history)
+    if has_usual_functions():
         history = split_keyed_triples(history)
-    return apply_declared_words(history, vocabulary, is_own_type=bool(is_own_type))
+    return apply_declared_words(history, vocabulary, is_own_type=has_own_functions())
 
 
 @contextmanager

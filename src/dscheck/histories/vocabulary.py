@@ -18,6 +18,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -121,22 +122,27 @@ def _escape(pattern: str) -> str:
 _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)
 
 
-has_own_functions: Final[ContextVar[bool | None]] = ContextVar("own functions", default=None)
-"""Whether the functions in the input may have any meaning, because a user's specification defines them.
+class FunctionNames(Enum):
+    """What a reader may conclude from a name such as `get`."""
 
-If it is True, a reader must not conclude anything from a name such as `get`. If it is False, the input is
-checked against a built-in data type. It is None if the input is not read for a check, or if the user's
-specification declares what its functions do.
-"""
+    USUAL = auto()
+    """The input is checked against a built-in data type, so the names have their usual meanings."""
+    DECLARED = auto()
+    """A user's specification declares what its functions do, or the input is not read for a check."""
+    UNDECLARED = auto()
+    """A user's specification declares no meanings, or is not loaded yet, so a name may mean anything."""
 
 
-@contextmanager
-def use_own_functions(is_own: bool | None) -> Iterator[None]:
-    token = has_own_functions.set(is_own)
-    try:
-        yield
-    finally:
-        has_own_functions.reset(token)
+function_names: Final = ContextVar("function names", default=FunctionNames.DECLARED)
+
+
+def has_own_functions() -> bool:
+    """Return whether a reader must not conclude anything from the name of a function."""
+    return function_names.get() is FunctionNames.UNDECLARED
+
+
+def has_usual_functions() -> bool:
+    return function_names.get() is FunctionNames.USUAL
 
 
 def current_vocabulary() -> Vocabulary:

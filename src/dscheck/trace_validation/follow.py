@@ -137,7 +137,27 @@ def follow(
         from dscheck.trace_validation.story import find_story
 
         return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
-    options = from_arguments(FollowOptions, locals(), accept=parse_accepted(accept))
+    options = FollowOptions(
+        story=story,
+        properties=properties,
+        accept=parse_accepted(accept),
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        mapping=mapping,
+        hidden=hidden,
+        max_hidden=max_hidden,
+        complete_sends=complete_sends,
+        order_by=order_by,
+        time_zone=time_zone,
+        each=each,
+        separate=separate,
+        until=until,
+        format=format,
+        max_steps=max_steps,
+        depth=depth,
+        time=time,
+        memory=memory,
+    )
     _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
     function, read_options = _select_mapping(model, mapping, read_options)

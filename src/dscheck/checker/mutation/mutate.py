@@ -29,7 +29,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
 from dscheck.common.jobs import require_importable
 from dscheck.common.limits import Progress
-from dscheck.common.options import from_arguments, require_positive
+from dscheck.common.options import require_positive
 from dscheck.common.resources import default_workers
 from dscheck.common.shared_options import (
     ACCEPT,
@@ -145,7 +145,24 @@ def mutate(
         DscheckError: the model is invalid or has no source, or the cluster cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    request = from_arguments(MutationRequest, locals(), accept=parse_accepted(accept))
+    request = MutationRequest(
+        properties=properties,
+        deadlock=deadlock,
+        audit=audit,
+        accept=parse_accepted(accept),
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        engine=engine,
+        layers=layers,
+        symmetry=symmetry,
+        depth=depth,
+        states=states,
+        time=time,
+        memory=memory,
+        disk=disk,
+        workers=workers,
+        cluster=cluster,
+    )
     start = monotonic()
     instance = resolve_model(model, params, mutate)
     options = request.search_options | {"properties": collect_names(properties)}

@@ -43,7 +43,6 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission, parse_acc
 from dscheck.common.errors import ModelError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
-from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory
 from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
@@ -138,12 +137,17 @@ def prove(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     resolved = resolve_model(model, params, prove)
-    request = from_arguments(
-        ProofRequest,
-        locals(),
+    request = ProofRequest(
+        k=k,
+        houdini=houdini,
         properties=None if properties is None else tuple(properties),
-        accept=parse_accepted(accept),
+        time=time,
         memory=default_memory() if memory is None else memory,
+        search=search,
+        accept=parse_accepted(accept),
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        infer=infer,
     )
     budget = Budget(Limits(seconds=request.time, memory=request.memory))
     kept = _select_fixed(resolved, fixed)

@@ -6,7 +6,7 @@ violation; see keep_going.py.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from os import PathLike
@@ -34,16 +34,17 @@ from dscheck.checker.search.request import (
     Request,
     RunOptions,
     Symmetry,
-    build_request,
     check_layers,
+    collect_names,
+    fill_in_defaults,
     model_parameters_first,
     resolve_model,
 )
 from dscheck.checker.search.result import Result, build_empty_result
+from dscheck.common.account import parse_accepted
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
-from dscheck.common.options import from_arguments
 from dscheck.common.phases import Phase
 from dscheck.common.resources import collect_garbage_rarely, default_workers, earlier_searches
 
@@ -185,11 +186,51 @@ def explore(
         DscheckError: the model is invalid, or the checkpoint, cluster or symmetry cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    arguments = dict(locals())  # all parameters by name, since there is no other local yet
+    source = model if isinstance(model, DeferredModel) else resolve_model(model, params, explore)
+    request = Request(
+        depth=depth,
+        states=states,
+        time=time,
+        memory=memory,
+        walks=walks,
+        auto_walks=auto_walks,
+        length=length,
+        seed=seed,
+        accept_walks=accept_walks,
+        audit=audit,
+        properties=collect_names(properties),
+        keep_going=keep_going,
+        coverage=coverage,
+        engine=engine,
+        layers=layers,
+        symmetry=symmetry,
+        merge_steps=merge_steps,
+        direct=direct,
+        compile=compile,
+        disk=None if disk is None else str(disk),
+        cluster=cluster is not None,
+        accept=parse_accepted(accept),
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+    )
+    request = fill_in_defaults(
+        request, source.cls if isinstance(source, DeferredModel) else type(source), deadlock
+    )
+    options = RunOptions(
+        workers=workers,
+        checkpoint=checkpoint,
+        checkpoint_interval=checkpoint_interval,
+        cluster=cluster,
+        profile=profile,
+        verbose=verbose,
+        all_steps=all_steps,
+        hide=hide,
+        worker_memory=memory,
+    )
     earlier_searches.free()
     diagnosis = Diagnosis(is_requested=profile)
     with Phase(phases.OTHER) as whole, current_diagnosis.set(diagnosis):
-        result = _set_up_and_search(arguments)
+        result = _set_up_and_search(source, request, options, progress, raise_on_interrupt=raise_on_interrupt)
     earlier_searches.bytes += result.store_bytes
     lost_paths = diagnosis.list_lost(result.seconds, whole.seconds)
     return replace(
@@ -202,31 +243,35 @@ def explore(
     )
 
 
-def _set_up_and_search(arguments: Mapping[str, Any]) -> Result:
-    """`arguments` are those of `explore`, by name."""
-    setup = _Setup(arguments)
+def _set_up_and_search(
+    source: Model | DeferredModel,
+    request: Request,
+    options: RunOptions,
+    progress: Progress | None,
+    *,
+    raise_on_interrupt: bool,
+) -> Result:
+    setup = _Setup(request)
     try:
         with Phase(phases.SETUP):
-            model = setup.resolve(arguments["model"], arguments["params"])
-            request = build_request(type(model), arguments)
-            request = _fit_engine(model, request, has_checkpoint=arguments["checkpoint"] is not None)
+            model = setup.run(source) if isinstance(source, DeferredModel) else source
+            request = _fit_engine(model, request, has_checkpoint=options.checkpoint is not None)
             # Engines that run at the same time each need their own instance.
             models = [setup.copy(model), setup.copy(model)] if request.engine == "auto" else [model]
     except _SetupLimitError as stopped:
-        return replace(stopped.result, shows_profile=arguments["profile"])
-    progress, raise_on_interrupt = arguments["progress"], arguments["raise_on_interrupt"]
-    if hide := arguments["hide"]:  # a wrong name is refused before the search
+        return replace(stopped.result, shows_profile=options.profile)
+    if options.hide:  # a wrong name is refused before the search
         from dscheck.checker.traces.trace import select_variables
 
         places = (place for place in model.layout.places if place.within is None)
-        select_variables(hide, list(map(str, (*places, *model.layout.collections))))
-    with connected(arguments["cluster"]) as machines, collect_garbage_rarely():
+        select_variables(options.hide, list(map(str, (*places, *model.layout.collections))))
+    with connected(options.cluster) as machines, collect_garbage_rarely():
         pool = None
         if machines:
             from dscheck.checker.search.worker_pool import WorkerPool
 
-            pool = WorkerPool(machines, arguments["workers"], arguments["memory"])
-        search = _Search(from_arguments(RunOptions, arguments), pool, setup.seconds)
+            pool = WorkerPool(machines, options.workers, options.worker_memory)
+        search = _Search(options, pool, setup.seconds)
         if request.keep_going:
             return search.keep_going(models, request, progress, raise_on_interrupt=raise_on_interrupt)
         if raise_on_interrupt:
@@ -258,20 +303,17 @@ class _SetupLimitError(Exception):
 class _Setup:
     """Sets up models within the limits of a search, and adds up the time that this takes."""
 
-    def __init__(self, arguments: Mapping[str, Any]) -> None:
-        self._arguments = arguments
+    def __init__(self, request: Request) -> None:
+        self._request = request
         self.seconds = 0.0
-
-    def resolve(self, model: Model | type[Model] | str | DeferredModel, params: Mapping[str, Any]) -> Model:
-        """Return the instance that the arguments of `explore` stand for. Raises _SetupLimitError."""
-        return self._run(model) if isinstance(model, DeferredModel) else resolve_model(model, params, explore)
 
     def copy(self, model: Model) -> Model:
         """Return another instance with the same parameters. Raises _SetupLimitError."""
-        return self._run(DeferredModel(type(model), model.params))
+        return self.run(DeferredModel(type(model), model.params))
 
-    def _run(self, model: DeferredModel) -> Model:
-        request = build_request(model.cls, self._arguments)
+    def run(self, model: DeferredModel) -> Model:
+        """Return the instance. Raises _SetupLimitError."""
+        request = self._request
         budget = Budget(Limits(seconds=request.time), self.seconds)
         try:
             with enforce_limits(budget.seconds_left, request.memory), collect_garbage_rarely():

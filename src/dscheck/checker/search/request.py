@@ -7,7 +7,7 @@ search. `model_parameters_first` separates the two.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import wraps
 from inspect import signature
 from os import PathLike
@@ -240,6 +240,8 @@ class RunOptions:
     verbose: Annotated[bool, VERBOSE.adapt("They include whole states and every failing guard.")] = False
     all_steps: Annotated[bool, ALL_STEPS] = False
     hide: Annotated[Collection[str], HIDE] = ()
+    worker_memory: int | None = None
+    """The user's limit for each process of a cluster. By default, that depends on the worker's machine."""
 
 
 def checks_deadlock(model: type[Model]) -> bool:
@@ -248,20 +250,27 @@ def checks_deadlock(model: type[Model]) -> bool:
 
 
 def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
-    """Validate the arguments of `explore`, and fill in the defaults that depend on the model or machine."""
+    """Return the request for options that come by name, as those of a command line do."""
     request = from_arguments(
         Request,
         arguments,
-        deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
-        stuck=arguments["deadlock"] is not False,
-        memory=default_memory() if arguments["memory"] is None else arguments["memory"],
         properties=collect_names(arguments["properties"]),
         accept=parse_accepted(arguments.get("accept", ())),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),
         cluster=arguments.get("cluster") is not None,
     )
+    return fill_in_defaults(request, model, arguments["deadlock"])
+
+
+def fill_in_defaults(request: Request, model: type[Model], deadlock: bool | None) -> Request:
+    """Add the defaults that depend on the model or the machine. `deadlock` is the user's choice, if any."""
     check_layers(model, declared_in(model), request)
-    return request
+    return replace(
+        request,
+        deadlock=checks_deadlock(model) if deadlock is None else deadlock,
+        stuck=deadlock is not False,
+        memory=default_memory() if request.memory is None else request.memory,
+    )
 
 
 def check_layers(model: type[Model], methods: Iterable[Declared], request: Request) -> None:

@@ -37,7 +37,7 @@ from dscheck.histories.sources.column import MISSING, Column
 from dscheck.histories.sources.locations import (
     get_line_offset,
 )
-from dscheck.histories.vocabulary import current_vocabulary, has_own_functions
+from dscheck.histories.vocabulary import current_vocabulary, has_usual_functions
 
 Lines = npt.NDArray[np.int64]
 
@@ -74,7 +74,7 @@ def build_from_items(run: MappingRun, options: MappingOptions, name: str) -> tup
     datatype = options.hints.get("datatype")
     # Conditional writes need the data type `versioned-kv`, unless the user has chosen another. Only in a
     # check against a built-in type do `setnx` and `cas` have their usual meanings.
-    may_be_store = datatype == "versioned-kv" or (datatype is None and has_own_functions.get() is False)
+    may_be_store = datatype == "versioned-kv" or (datatype is None and has_usual_functions())
     if may_be_store and (_expand_creating_writes(columns, lines) or _has_cas_with_fields(columns)):
         datatype = "versioned-kv"
     if timedelta in columns.get("duration", Column.of(())).types:

@@ -13,7 +13,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress
 from dscheck.common.option_names import format_option
-from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.options import OptionError
 from dscheck.common.platforms import require_posix
 from dscheck.common.resources import default_workers
 from dscheck.simulation.crash import evidence
@@ -74,7 +74,17 @@ def crash(
         DscheckError: if the command or the check fails without a fault, or this system cannot run them.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    request = from_arguments(CrashRequest, locals())
+    request = CrashRequest(
+        faults=faults,
+        accept=accept,
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        points=points,
+        run_timeout=run_timeout,
+        seconds=seconds,
+        workers=workers,
+        checkpoint=checkpoint,
+    )
     if isinstance(command, str) or not command:
         raise OptionError(f"command={command!r}: write a list of words, as in ['sh', '-c', 'a | b']")
     if not check.strip():

@@ -24,7 +24,7 @@ from dscheck.common.interrupts import interruptible
 from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.option_names import format_option
-from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.options import OptionError
 from dscheck.common.platforms import require_posix
 from dscheck.common.resources import default_workers
 from dscheck.consistency.work_limit import WorkLimit
@@ -128,8 +128,33 @@ def simulate(
     """
     require_posix("simulation")
     # `shrink=True` means the default.
-    request = from_arguments(
-        SimulationRequest, locals(), shrink=SimulationRequest.shrink if shrink is True else shrink
+    request = SimulationRequest(
+        nodes=nodes,
+        real_time=real_time,
+        faults=faults,
+        latency=latency,
+        latency_distribution=latency_distribution,
+        topology=topology,
+        late_replies=late_replies,
+        seconds=seconds,
+        rate=rate,
+        concurrency=concurrency,
+        settle=settle,
+        runs=runs,
+        seed=seed,
+        consistency=consistency,
+        accept=accept,
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        time=time,
+        shrink=SimulationRequest.shrink if shrink is True else shrink,
+        reply_timeout=reply_timeout,
+        init_timeout=init_timeout,
+        recovery_timeout=recovery_timeout,
+        max_messages=max_messages,
+        max_output=max_output,
+        workers=workers,
+        cluster=cluster,
     )
     with grant(env, writable) as access:
         setup = _build_setup(request, workload, command, access.variables)

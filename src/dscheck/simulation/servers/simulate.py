@@ -15,7 +15,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.launching.access import Paths, Variables, grant
 from dscheck.common.limits import Progress
-from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.options import OptionError
 from dscheck.common.platforms import require_posix
 from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import get_fault_kind, to_nanoseconds
@@ -121,7 +121,6 @@ def simulate_system(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     require_posix("simulation")
-    given = {name: value for name, value in locals().items() if value is not None}
     target = SimulatedSystem(
         _locate(system, System),
         level,
@@ -136,16 +135,25 @@ def simulate_system(
     known = (*FAULTS, *REAL_FAULTS, *list_role_faults(FAULT_KINDS, roles))
     own = [] if isinstance(faults, str) else select_steps(target.system_class, faults, known)
     # The default is the smallest number of nodes that the system supports.
-    request = from_arguments(
-        SimulationRequest,
-        given,
+    request = SimulationRequest(
         nodes=target.system_class.sizes.start if nodes is None else nodes,
         faults=faults
         if isinstance(faults, str)
         else [_translate_fault(name) for name in faults if name not in (*own, *aimed)],
+        seconds=seconds,
+        rate=rate,
         concurrency=clients,
+        runs=runs,
+        seed=seed,
         consistency=split_levels(consistency or ()),
+        accept=accept,
+        allow_vacuous=allow_vacuous,
+        strict=strict,
+        time=time,
+        shrink=shrink,
         init_timeout=start_timeout,
+        recovery_timeout=recovery_timeout,
+        workers=workers,
     )
     factory = SystemWorkloadFactory(
         _locate(workload or choose_default_workload(target.system_class), Workload),

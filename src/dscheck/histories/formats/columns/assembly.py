@@ -80,7 +80,7 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
     ambiguous = tuple(resolver.iter_omissions(partial(advise_on_status, schema.table)))
     history = _with_ambiguous_outcomes(schema, cells, history, ambiguous)
     history = allow_expiry(schema.table, history, rows, operations.owners)
-    if not has_own_functions.get():
+    if not has_own_functions():
         history = with_misread_values(history)
     if not schema.table.is_from_mapping:
         history = _doubt_missing_results(schema, doubt_queries_in_keys(history))

@@ -23,7 +23,7 @@ from dscheck.common.lexicon.commands import ALWAYS_RETURNING, STEP_SYNONYMS
 from dscheck.common.option_names import format_option
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
-from dscheck.histories.vocabulary import has_own_functions
+from dscheck.histories.vocabulary import FunctionNames, function_names
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
 from dscheck.specifications.meanings import fit_one_type, meanings, possible_meanings
 
@@ -65,10 +65,10 @@ class Functions:
         if letters := {name: _LETTERS[name] for name in declared if name in _LETTERS}:
             names = names.recode(lambda name: letters.get(name, name))
             declared = meanings(names.distinct)
-        is_users_type = has_own_functions.get()
+        names_mean = function_names.get()
         fits_built_in = fit_one_type(set(names.distinct) - {""})
-        must_defer = is_users_type is None and fits_built_in and has_value_column
-        if fits_built_in and not is_users_type and not must_defer:
+        must_defer = names_mean is FunctionNames.DECLARED and fits_built_in and has_value_column
+        if fits_built_in and names_mean is not FunctionNames.UNDECLARED and not must_defer:
             return cls(names, declared)
         certain = {
             name: function

@@ -85,7 +85,7 @@ def read_table(table: Table) -> History:
     filtered, dropped = table.filter_operations()
     filtered = rename_functions(filtered)
     versioned, store_error = None, None
-    if not (table.is_written_by_dscheck or has_own_functions.get()):
+    if not (table.is_written_by_dscheck or has_own_functions()):
         try:
             versioned = _read_versioned(table, filtered, dropped)
         except HistoryError as error:
@@ -151,7 +151,7 @@ def read_mapped_table(
     if "watch" in table.calls.names and _has_argument_field(table, "stream"):
         schema, parsed = separate_watches(schema, parsed)
     is_store = datatype == "versioned-kv" or (datatype is None and _has_argument_field(table, *CONDITIONS))
-    if is_store and not has_own_functions.get():
+    if is_store and not has_own_functions():
         # Mark the conditional writes, for which a status such as 412 means that the condition was false.
         evidence = with_conditions(schema.table, parsed.evidence, mark_conditions(schema.table))
         parsed = replace(parsed, evidence=evidence)

@@ -77,7 +77,7 @@ def _read(path: Path, shape: str, format: str, parts: Sequence[Path], parse: Par
     columns = _with_final_marks(parse(path, shape, jepsen=True), path, parts)
     history = build_jepsen_history(columns, path, format)
     # The engine has dropped the arguments of the reads, which then are the only record of some keys.
-    if may_have_keyed_triples(history) and not (has_own_functions.get() or columns["drained"]):
+    if may_have_keyed_triples(history) and not (has_own_functions() or columns["drained"]):
         columns = _with_final_marks(parse(path, shape, jepsen=True, keeps_arguments=True), path, parts)
         if has_keyed_triples(with_arguments := build_jepsen_history(columns, path, format)):
             return with_arguments

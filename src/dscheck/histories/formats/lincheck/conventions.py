@@ -24,7 +24,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.histories.formats.lincheck.report import VOID, Call, parse_value
 from dscheck.histories.history import FAIL, INFO, OK
-from dscheck.histories.vocabulary import has_own_functions
+from dscheck.histories.vocabulary import has_own_functions, has_usual_functions
 from dscheck.specifications.functions import Effect, simplify_name
 from dscheck.specifications.key_value import ABSENT, REMOVED
 from dscheck.specifications.meanings import match_functions, may_mean, possible_meanings
@@ -64,7 +64,7 @@ class Layout(Enum):
 
 
 def choose_layout(calls: Sequence[Call]) -> Layout:
-    if has_own_functions.get() is True or not any(map(_has_key, calls)):
+    if has_own_functions() or not any(map(_has_key, calls)):
         return Layout.NO_KEYS
     names = {_name_overload(call) for call in calls}
     only_in_map = match_functions(names, WholeMap()).keys() - match_functions(names, "kv").keys()
@@ -74,7 +74,7 @@ def choose_layout(calls: Sequence[Call]) -> Layout:
 
 def translate_calls(calls: Sequence[Call], layout: Layout) -> list[Operation]:
     operations = [_translate(call, layout) for call in calls]
-    return _apply_queue_conventions(operations) if has_own_functions.get() is False else operations
+    return _apply_queue_conventions(operations) if has_usual_functions() else operations
 
 
 def _name_overload(call: Call) -> str:
@@ -97,7 +97,7 @@ def _has_key(call: Call) -> bool:
 
 def _translate(call: Call, layout: Layout) -> Operation:
     function, arguments, text = call.function, call.arguments, call.result.removeprefix("SUSPENDED + ")
-    if not arguments and has_own_functions.get() is False:
+    if not arguments and has_usual_functions():
         function = _QUEUE_NAMES.get(function, function)
         if function in _DECREMENTS:
             function, arguments = _DECREMENTS[function], (-1,)
@@ -109,10 +109,10 @@ def _translate(call: Call, layout: Layout) -> Operation:
     argument = arguments[0] if len(arguments) == 1 else arguments or None
     result = None if text in _NO_RESULTS else parse_value(text)
     outcome = INFO if _UNFINISHED.fullmatch(call.result) else OK
-    if text == VOID and not has_own_functions.get() and _needs_result(function):
+    if text == VOID and not has_own_functions() and _needs_result(function):
         outcome = INFO
     elif exception := _EXCEPTION.fullmatch(text):
-        if has_own_functions.get():
+        if has_own_functions():
             result = exception[1]
         elif exception[1] in _EMPTY and may_mean(function, lambda meaning: meaning.may_find_nothing):
             result = None

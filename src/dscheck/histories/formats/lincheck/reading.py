@@ -47,7 +47,7 @@ def read(path: Path) -> History:
     operations = translate_calls(calls, layout)
     first, *others = islice(iter_orders(list_predecessors(parts)), _MAX_ORDERS + 1)
     history = _build(path, calls, operations, first)
-    if not has_own_functions.get():
+    if not has_own_functions():
         history = allow_for_primitives(history, calls)
     if layout is Layout.WHOLE_MAP:
         history = replace(history, hints={**history.hints, "datatype": WholeMap.name})
@@ -74,7 +74,7 @@ def read(path: Path) -> History:
             name="unknown-capacity",
         ),
     ]
-    flags = sum(map(is_flag_of_write, operations)) if not has_own_functions.get() else 0
+    flags = sum(map(is_flag_of_write, operations)) if not has_own_functions() else 0
     reason = "true from a write, which may mean that the key was new"
     left_out.append(
         count_omission(flags, "result", reason, remedy=remedy, may_hide=True, name="unchecked-flags")

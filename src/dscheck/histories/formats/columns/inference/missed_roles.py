@@ -35,7 +35,7 @@ from dscheck.histories.tables.cells import is_fraction
 from dscheck.histories.tables.fields import Field, check_rows, count_groups
 from dscheck.histories.tables.statuses import lookup_status
 from dscheck.histories.values import NIL, Values
-from dscheck.histories.vocabulary import has_own_functions
+from dscheck.histories.vocabulary import has_usual_functions
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import declared_functions, possible_meanings
 
@@ -99,7 +99,7 @@ def iter_function_questions(table: Table) -> Iterator[HistoryError]:
     The commands of stores such as etcd, and markers such as `begin` and `commit`, have other readers and get
     no question. Nor do those that the checker accepts beside a type's functions, such as `ack`.
     """
-    if not table.has("function") or has_own_functions.get() is not False:
+    if not table.has("function") or not has_usual_functions():
         return
     known = AUXILIARY_COMMANDS.union(STORE_FUNCTIONS)
     unknown = [

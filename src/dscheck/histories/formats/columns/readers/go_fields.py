@@ -57,7 +57,7 @@ class SharedFields:
         """`flags_timeouts` says whether the output had a field `Unknown`. Then `Ok` marks no timeouts."""
         if self._find_role("function") is None:
             self._name_function()
-        if self._find_role("function") is None or has_own_functions.get():
+        if self._find_role("function") is None or has_own_functions():
             return self._guesses
         has_cas = bool(self._find_fields("Input", OLD_FIELDS)) or bool(self._mark_calls(_is_cas).any())
         self._join_comparisons()

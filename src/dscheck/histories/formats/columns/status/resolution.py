@@ -182,7 +182,7 @@ class OutcomeResolver:
         # A plain `cas` that failed claims nothing about its condition, as in Jepsen. So only one with an
         # unknown status is in question. If a user's specification defines the functions, the name `cas`
         # implies nothing.
-        is_unknown_cas = is_cas and evidence.status is Status.UNKNOWN and not has_own_functions.get()
+        is_unknown_cas = is_cas and evidence.status is Status.UNKNOWN and not has_own_functions()
         if not (evidence.is_conditional or is_unknown_cas):
             return None
         has_failed = evidence.status is Status.FAILED
