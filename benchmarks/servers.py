@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from benchmarks.process import log, read_cpu_seconds
 from dscheck import DscheckError, Verdict, simulate_system
-from dscheck.simulation.search.replay import replay_folder
+from dscheck.simulation.replay import replay_folder
 from dscheck.simulation.search.series import GENERATION, SERIES
 
 Options = Mapping[str, Any]

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from compatibility.stored_files import answer
-from dscheck.simulation.search import replay
-from dscheck.simulation.search.replay import replay_folder
+from dscheck.simulation import replay
+from dscheck.simulation.replay import replay_folder
 from support.command import dscheck
 
 RELEASES = Path(__file__).with_name("releases")

@@ -3,9 +3,11 @@
 Three commands have their entry points here:
 
     search/     `simulate`: node programs that exchange JSON lines in Maelstrom's protocol. It runs the seeds,
-                shrinks the first failure, and saves and replays it.
+                shrinks the first failure, and saves it.
     servers/    `record --simulate`: the same search, with real servers in the place of node programs
     crash/      `crash`: one command on one machine, with a fault at each of its file operations
+
+`replay` runs a `saved_run` of the first two again.
 
 All three run their programs on `machines/`, which have the processes, the clock and the disk of a node. The
 first two also share the stages of a run, which is decided by its settings and its plan:

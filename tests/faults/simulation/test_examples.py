@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from dscheck import Verdict, simulate_system
-from dscheck.simulation.search.folder import read_run
-from dscheck.simulation.search.replay import replay_folder
+from dscheck.simulation.replay import replay_folder
+from dscheck.simulation.saved_run import read_run
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 NEEDS = {

@@ -14,7 +14,7 @@ import pytest
 from dscheck import simulate
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.search.replay import replay_folder
+from dscheck.simulation.replay import replay_folder
 from faults.simulation.test_supervisor import SECOND, finish
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")

@@ -12,8 +12,8 @@ import pytest
 from dscheck import simulate
 from dscheck.harness.relocation import Relocation
 from dscheck.simulation.machines import fixed_files, supervised
+from dscheck.simulation.replay import replay_folder
 from dscheck.simulation.search.host_files import HostFiles
-from dscheck.simulation.search.replay import replay_folder
 from faults.simulation.test_host import ECHO, needs_compiler, python, run_natively, supervise
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")

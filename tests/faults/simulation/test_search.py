@@ -19,9 +19,9 @@ from dscheck.simulation.drawing.plan import draw_plan
 from dscheck.simulation.drawing.shapes import draw_shape
 from dscheck.simulation.drawing.styles import draw_rules
 from dscheck.simulation.machines.program import Program
+from dscheck.simulation.saved_run import read_run
 from dscheck.simulation.search import trial
 from dscheck.simulation.search.features import Occurrence, find_features
-from dscheck.simulation.search.folder import read_run
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.seeds import Summaries, search_seeds
 from dscheck.simulation.search.series import Parent, Seeds, find_cheap_start

@@ -49,7 +49,7 @@ RESULT_CLASSES = {
     "dscheck.checker.traces.replay.Replay",
     "dscheck.consistency.verification.Verification",
     "dscheck.simulation.crash.result.CrashTest",
-    "dscheck.simulation.search.replay.Replay",
+    "dscheck.simulation.replay.Replay",
     "dscheck.simulation.search.result.Simulation",
     "dscheck.testing.model_based.result.Conformance",
     "dscheck.trace_validation.result.Validation",

@@ -241,7 +241,7 @@ def _record_again(
 def _replay_simulation(
     folder: Path, output_files: dict[str, Path], options: dict[str, Any], *, verbose: bool
 ) -> int:
-    from dscheck.simulation.search.replay import replay_folder  # lazily: the history checker loads slowly
+    from dscheck.simulation.replay import replay_folder  # lazily: the history checker loads slowly
 
     if folder.is_file():
         raise click.UsageError(

@@ -1,4 +1,4 @@
-"""The search over many runs: their verdict, and the shrinking, storing and replay of a failure.
+"""The search over many runs: their verdict, and the shrinking and storing of a failure.
 
 In reading order:
 
@@ -14,8 +14,8 @@ In reading order:
     tally              adds up the runs and their `statistics`, up to the first failure
     shrinking          reduces the plan of that failure, by `blocks` of steps far from its `witness`
     result             reports the outcome, and `failed_run` explains a failure in it
-    folder, replay     save a run, and run a saved one again
-    host_files         compares the programs and libraries that those two runs have read
+    folder             saves a run
+    host_files         compares the programs and libraries that a run and its replay have read
 
 A step here is a plan step. The *parent* of a variation is the run that it repeats.
 """

@@ -26,11 +26,10 @@ from dscheck.common.report.tree import Fact
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import FaultStep
+from dscheck.simulation.saved_run import SavedRun, read_run
 from dscheck.simulation.search.differences import compare_with_saved
 from dscheck.simulation.search.folder import (
-    SavedRun,
     check_new_folder,
-    read_run,
     save_run,
     saving_failed_start,
 )
