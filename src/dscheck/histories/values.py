@@ -220,14 +220,18 @@ class Values:
         """Return the codes of a list's items; none for any other value."""
         return self.item_codes(code) if self.get_kind(code) == LIST else ()
 
+    def mark_maps(self, codes: Codes) -> npt.NDArray[np.bool_]:
+        is_map = (codes >= COMPOUND) & (codes < ATOM)
+        is_map[is_map] = np.asarray(self.kinds)[codes[is_map] - COMPOUND] == MAP
+        return is_map
+
     def select_field(self, codes: Codes, name: str) -> Codes:
         """For each code, return the code of the value that its map has under the key `name`.
 
         The result is NIL where the code is not that of a map, or the map lacks that key.
         """
         fields, name_code = np.full(len(codes), NIL), self.find(name)
-        rows = np.flatnonzero((codes >= COMPOUND) & (codes < ATOM))
-        rows = rows[np.array(self.kinds)[codes[rows] - COMPOUND] == MAP]
+        rows = np.flatnonzero(self.mark_maps(codes))
         offsets, items = np.array(self.offsets), np.array(self.items)
         cursors, ends = offsets[codes[rows] - COMPOUND], offsets[codes[rows] - COMPOUND + 1]
         # Step through the (key, value) pairs of all maps at once. `rows` are the indices in `codes` of the

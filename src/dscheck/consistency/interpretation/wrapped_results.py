@@ -14,11 +14,10 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.account import Guess
-from dscheck.consistency.groups import Rows
 from dscheck.histories.accesses import mark_calls
 from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.history import OK, READ, History
-from dscheck.histories.values import ATOM, COMPOUND, MAP, NIL, Codes, Values
+from dscheck.histories.values import NIL, Codes, Values
 from dscheck.specifications.functions import Effect, Function, ResultKind
 
 _FIELD: Final = "value"
@@ -55,7 +54,7 @@ def _returns_stored_value(function: Function) -> bool:
 
 def _list_other_fields(values: Values, codes: Codes) -> list[str] | None:
     """Return the fields beside the value in these results; None unless they are all alike and wrap one."""
-    if not len(codes) or not _mark_maps(values, codes).all():
+    if not len(codes) or not values.mark_maps(codes).all():
         return None
     results = list(map(values.value, np.unique(codes).tolist()))
     names = results[0].keys()
@@ -70,10 +69,4 @@ def _has_maps(values: Values, codes: Codes) -> bool:
     """Whether one of these values is a map, or a list with one, as the argument of a `cas` may be."""
     distinct = np.unique(codes).tolist()
     items = [item for code in distinct for item in values.list_items(code)]
-    return bool(_mark_maps(values, np.array([*distinct, *items], np.int64)).any())
-
-
-def _mark_maps(values: Values, codes: Codes) -> Rows:
-    is_map: Rows = (codes >= COMPOUND) & (codes < ATOM)
-    is_map[is_map] = np.array(values.kinds)[codes[is_map] - COMPOUND] == MAP
-    return is_map
+    return bool(values.mark_maps(np.array([*distinct, *items], np.int64)).any())

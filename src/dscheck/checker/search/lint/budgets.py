@@ -44,5 +44,8 @@ def find_unused_budgets(system: System, store: StateStore, scope: str) -> Iterat
 
 
 def _has_only_servers(layout: Layout) -> bool:
-    """An `Informer` is a service too, but a client: its processes are the model's own, and crash with it."""
+    """Return whether every node is a service that others call.
+
+    An `Informer` is a service too, but a client: its processes are the model's own, and crash with it.
+    """
     return all(is_service(node) and node in layout.remote_nodes for node in layout.nodes)

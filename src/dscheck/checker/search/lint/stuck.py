@@ -193,7 +193,10 @@ class StuckCheck:
         return None
 
     def _doubt_endless_retries(self, graph: ProcessGraph, idleness: Idleness) -> None:
-        """It may also be a server that nothing tells to stop, so this is no violation."""
+        """Add a doubt for each process that loops forever in some runs, and finishes in others.
+
+        It may be a server that nothing tells to stop, so this is no violation.
+        """
         for place in graph.slots:
             if (index := idleness.find_endless_retry(place)) is not None:
                 paused = graph.get_paused(place, index)
