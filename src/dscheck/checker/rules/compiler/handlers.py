@@ -19,14 +19,25 @@ from typing import Any, Final, NamedTuple
 from dscheck._engine import NotCompiled
 from dscheck.checker.notation.actions import require
 from dscheck.checker.notation.run import Disabled
-from dscheck.checker.rules.compiler.code import Node, call, constant
+from dscheck.checker.rules.compiler.code import Node, NodeOp, call, constant
 from dscheck.checker.rules.compiler.scopes import Scope
 
 _BEGIN_WITH_FIRST_CHILD: Final = frozenset(
-    ("Block", "Assign", "Return", "Delete", "InPlace", "Add", "Sub", "BitOr", "Attribute", "CallMethod")
+    (
+        NodeOp.BLOCK,
+        NodeOp.ASSIGN,
+        NodeOp.RETURN,
+        NodeOp.DELETE,
+        NodeOp.IN_PLACE,
+        NodeOp.ADD,
+        NodeOp.SUB,
+        NodeOp.BIT_OR,
+        NodeOp.ATTRIBUTE,
+        NodeOp.CALL_METHOD,
+    )
 )
-_JUMPS: Final = ("Return", "Break", "Continue")
-_FIRST_BLOCK: Final = {"Block": 0, "Try": 0, "If": 1, "While": 1, "For": 2}
+_JUMPS: Final = (NodeOp.RETURN, NodeOp.BREAK, NodeOp.CONTINUE)
+_FIRST_BLOCK: Final = {NodeOp.BLOCK: 0, NodeOp.TRY: 0, NodeOp.IF: 1, NodeOp.WHILE: 1, NodeOp.FOR: 2}
 """The children of a compound statement are statements from this position."""
 
 
@@ -41,9 +52,9 @@ def list_classes(nodes: Sequence[Node]) -> tuple[type, ...] | None:
     """Return the classes that some expressions name; None unless these are constant."""
     classes: list[Any] = []
     for node in nodes:
-        if node.op == "Tuple" and (inner := list_classes(node.children)) is not None:
+        if node.op == NodeOp.TUPLE and (inner := list_classes(node.children)) is not None:
             classes += inner
-        elif node.op == "Constant":
+        elif node.op == NodeOp.CONSTANT:
             classes += node.argument if type(node.argument) is tuple else [node.argument]
         else:
             return None
@@ -65,8 +76,8 @@ _LOOKUP_ERRORS: Final[dict[type, Callable[[Any, Any], bool]]] = {KeyError: lacks
 
 def add_handlers(body: Node, handlers: Sequence[Handler], otherwise: Node, scope: Scope) -> Node:
     if any(one.classes is None or issubclass(Disabled, one.classes) for one in handlers):
-        return Node("Block", [Node("Try", [body]), otherwise])
-    result = Node("Block", [body, otherwise])
+        return Node(NodeOp.BLOCK, [Node(NodeOp.TRY, [body]), otherwise])
+    result = Node(NodeOp.BLOCK, [body, otherwise])
     if (lookup := _find_first_lookup(body)) is None:
         return result
     operands = [scope.add_temporary(child) for child in lookup.children]
@@ -74,15 +85,15 @@ def add_handlers(body: Node, handlers: Sequence[Handler], otherwise: Node, scope
     for error, lacks in _LOOKUP_ERRORS.items():
         handler = next((one for one in handlers if issubclass(error, one.classes or ())), None)
         if handler is not None and handler.body is not None:
-            result = Node("If", [call(lacks, *lookup.children), handler.body, result])
-    return Node("Block", [*(Node("Assign", [first]) for first, _ in operands), result])
+            result = Node(NodeOp.IF, [call(lacks, *lookup.children), handler.body, result])
+    return Node(NodeOp.BLOCK, [*(Node(NodeOp.ASSIGN, [first]) for first, _ in operands), result])
 
 
 def _find_first_lookup(node: Node) -> Node | None:
     """Return the `holder[key]` before which a block evaluates nothing but these operands."""
     while node.op in _BEGIN_WITH_FIRST_CHILD and node.children:
         node = node.children[0]
-    return node if node.op == "Item" else None
+    return node if node.op == NodeOp.ITEM else None
 
 
 def add_final(body: Node, final: Node, scope: Scope) -> Node:
@@ -93,7 +104,7 @@ def add_final(body: Node, final: Node, scope: Scope) -> Node:
     if not all(map(_has_only_local_effect, _walk_statements(final))):
         body = _run_after_guards(body, final, scope)
     # An outer handler runs after `final`, so the empty block hides any lookup from `_find_first_lookup`.
-    return Node("Block", [Node("Block"), body, final])
+    return Node(NodeOp.BLOCK, [Node(NodeOp.BLOCK), body, final])
 
 
 def _walk_statements(node: Node) -> Iterator[Node]:
@@ -106,21 +117,28 @@ def _walk_statements(node: Node) -> Iterator[Node]:
 def _has_only_local_effect(statement: Node) -> bool:
     """Such a statement cannot matter in a step that is disabled."""
     parts = {child.op for child in statement.children[1:]}
-    is_local = statement.op == "Assign" and statement.children[0].op == "Constant" and parts <= {"Local"}
-    return is_local or statement.op == "Block"
+    is_local = (
+        statement.op == NodeOp.ASSIGN
+        and statement.children[0].op == NodeOp.CONSTANT
+        and parts <= {NodeOp.LOCAL}
+    )
+    return is_local or statement.op == NodeOp.BLOCK
 
 
 def _run_before_jumps(node: Node, final: Node, scope: Scope, jumps: Sequence[str]) -> Node:
-    if node.op == "Return":
+    if node.op == NodeOp.RETURN:
         keep, result = scope.add_temporary(node.children[0])
-        return Node("Block", [Node("Assign", [keep], None, node.location), final, Node("Return", [result])])
+        return Node(
+            NodeOp.BLOCK,
+            [Node(NodeOp.ASSIGN, [keep], None, node.location), final, Node(NodeOp.RETURN, [result])],
+        )
     if node.op in jumps:
-        return Node("Block", [final, node])
+        return Node(NodeOp.BLOCK, [final, node])
     if node.op not in _FIRST_BLOCK:
         return node
     children, first = list(node.children), _FIRST_BLOCK[node.op]
     for position in range(first, len(children)):
-        is_loop_body = node.op in ("For", "While") and position == first
+        is_loop_body = node.op in (NodeOp.FOR, NodeOp.WHILE) and position == first
         children[position] = _run_before_jumps(
             children[position], final, scope, () if is_loop_body else jumps
         )
@@ -130,14 +148,17 @@ def _run_before_jumps(node: Node, final: Node, scope: Scope, jumps: Sequence[str
 def _run_after_guards(node: Node, final: Node, scope: Scope) -> Node:
     """Run `final` if a `require` of the block itself fails. After any other guard, fall back."""
     match node:
-        case Node("Block"):
+        case Node(NodeOp.BLOCK):
             return replace(node, children=[_run_after_guards(child, final, scope) for child in node.children])
-        case Node("Assign", [Node("Call", [Node("Constant", _, function), condition])]) if (
-            function is require and condition.op not in ("Star", "Keyword")
+        case Node(NodeOp.ASSIGN, [Node(NodeOp.CALL, [Node(NodeOp.CONSTANT, _, function), condition])]) if (
+            function is require and condition.op not in (NodeOp.STAR, NodeOp.KEYWORD)
         ):
             keep, value = scope.add_temporary(condition)
-            passed = Node("Assign", [call(require, value)])
-            failed = Node("Block", [Node("Try", [final]), Node("Assign", [call(require, constant(False))])])
-            evaluated = Node("Try", [Node("Assign", [keep], None, node.location)])
-            return Node("Block", [evaluated, Node("If", [value, passed, failed])])
-    return Node("Try", [node])
+            passed = Node(NodeOp.ASSIGN, [call(require, value)])
+            failed = Node(
+                NodeOp.BLOCK,
+                [Node(NodeOp.TRY, [final]), Node(NodeOp.ASSIGN, [call(require, constant(False))])],
+            )
+            evaluated = Node(NodeOp.TRY, [Node(NodeOp.ASSIGN, [keep], None, node.location)])
+            return Node(NodeOp.BLOCK, [evaluated, Node(NodeOp.IF, [value, passed, failed])])
+    return Node(NodeOp.TRY, [node])

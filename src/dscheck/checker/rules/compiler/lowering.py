@@ -29,6 +29,7 @@ from dscheck.checker.rules.compiler.code import (
     Function,
     Locations,
     Node,
+    NodeOp,
     call,
     constant,
 )
@@ -48,10 +49,10 @@ _ASYNCHRONOUS: Final = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _UNTRANSLATED: Final = (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)
 """They change the meaning of a whole function."""
 _COMPREHENSIONS: Final = {
-    ast.ListComp: "ListOf",
-    ast.SetComp: "SetOf",
-    ast.DictComp: "DictOf",
-    ast.GeneratorExp: "Generator",
+    ast.ListComp: NodeOp.LIST_OF,
+    ast.SetComp: NodeOp.SET_OF,
+    ast.DictComp: NodeOp.DICT_OF,
+    ast.GeneratorExp: NodeOp.GENERATOR,
 }
 
 
@@ -176,7 +177,7 @@ class _Lowering:
             lowered.location = lowered.location or self._locate(node)
             return lowered
         except NotCompiled as error:
-            return Node("Unsupported", (), str(error), self._locate(node))
+            return Node(NodeOp.UNSUPPORTED, (), str(error), self._locate(node))
         finally:
             self._nesting -= 1
 
@@ -187,57 +188,61 @@ class _Lowering:
 
     def _lower_block(self, statements: Sequence[ast.stmt]) -> Node:
         lowered = [self._lower(statement) for statement in statements]
-        return lowered[0] if len(lowered) == 1 else Node("Block", lowered)
+        return lowered[0] if len(lowered) == 1 else Node(NodeOp.BLOCK, lowered)
 
     def _lower_statement(self, node: ast.stmt) -> Node:
         block = self._lower_block
         match node:
             case ast.Pass() | ast.Expr(value=ast.Constant()) | ast.AnnAssign(target=ast.Name(), value=None):
-                return Node("Block")
+                return Node(NodeOp.BLOCK)
             case ast.Expr(
                 ast.Call(ast.Name() as function, [owner, ast.Name() as name, ast.Name() as value], [])
             ) if attribute := self._find_set_attribute(function, name):
                 return Node(
-                    "Assign", [self._lower(value), Node("Attribute", [self._lower(owner)], attribute)]
+                    NodeOp.ASSIGN,
+                    [self._lower(value), Node(NodeOp.ATTRIBUTE, [self._lower(owner)], attribute)],
                 )
             case ast.Expr(value=value):
-                return Node("Assign", [self._lower(value)])
+                return Node(NodeOp.ASSIGN, [self._lower(value)])
             case ast.Assign(targets=targets, value=value):
-                return Node("Assign", [self._lower(value), *map(self._lower_target, targets)])
+                return Node(NodeOp.ASSIGN, [self._lower(value), *map(self._lower_target, targets)])
             case ast.AnnAssign(target=target, value=ast.expr() as value):
-                return Node("Assign", [self._lower(value), self._lower_target(target)])
+                return Node(NodeOp.ASSIGN, [self._lower(value), self._lower_target(target)])
             case ast.AugAssign():
                 return self._lower_augmented(node)
             case ast.If(test=test, body=body, orelse=otherwise):
-                return Node("If", [self._lower(test), block(body), block(otherwise)])
+                return Node(NodeOp.IF, [self._lower(test), block(body), block(otherwise)])
             case ast.For(target=target, iter=iterable, body=body, orelse=otherwise):
                 return Node(
-                    "For", [self._lower_target(target), self._lower(iterable), block(body), block(otherwise)]
+                    NodeOp.FOR,
+                    [self._lower_target(target), self._lower(iterable), block(body), block(otherwise)],
                 )
             case ast.While(test=test, body=body, orelse=otherwise):
-                return Node("While", [self._lower(test), block(body), block(otherwise)])
+                return Node(NodeOp.WHILE, [self._lower(test), block(body), block(otherwise)])
             case ast.Return(value=value):
-                return Node("Return", self._lower_all([value]))
+                return Node(NodeOp.RETURN, self._lower_all([value]))
             case ast.Break() | ast.Continue():
-                return Node(type(node).__name__)
+                return Node(NodeOp(type(node).__name__))
             case ast.Delete(targets=targets):
-                return Node("Block", [Node("Delete", [self._lower_target(target)]) for target in targets])
+                return Node(
+                    NodeOp.BLOCK, [Node(NodeOp.DELETE, [self._lower_target(target)]) for target in targets]
+                )
             case ast.Assert(test=test) if __debug__:
-                failed = Node("Unsupported", (), ASSERTION_FAILS, self._locate(node))
-                return Node("If", [self._lower(test), Node("Block"), failed])
+                failed = Node(NodeOp.UNSUPPORTED, (), ASSERTION_FAILS, self._locate(node))
+                return Node(NodeOp.IF, [self._lower(test), Node(NodeOp.BLOCK), failed])
             case ast.Try():
                 return self._lower_try(node)
             case ast.With(items=[ast.withitem(ast.Call(manager, arguments, []), None)], body=body) if (
                 self._lower(manager).argument is contextlib.suppress
             ):
-                handler = Handler(list_classes(self._lower_all(arguments)), Node("Block"))
-                return add_handlers(block(body), [handler], Node("Block"), self._scope)
+                handler = Handler(list_classes(self._lower_all(arguments)), Node(NodeOp.BLOCK))
+                return add_handlers(block(body), [handler], Node(NodeOp.BLOCK), self._scope)
             case ast.Import(names=names) | ast.ImportFrom(names=names, level=0):
-                return Node("Block", [self._lower_import(node, alias) for alias in names])
+                return Node(NodeOp.BLOCK, [self._lower_import(node, alias) for alias in names])
             case ast.Match():
                 return self._lower_match(node)
             case ast.FunctionDef(name=name, decorator_list=[]):
-                return Node("Assign", [self._lower_closure(node), self._scope.write(name)])
+                return Node(NodeOp.ASSIGN, [self._lower_closure(node), self._scope.write(name)])
             case ast.Raise():
                 raise NotCompiled(RAISES)
         raise NotCompiled(f"this `{type(node).__name__.lower()}` statement is not compiled")
@@ -264,7 +269,7 @@ class _Lowering:
         if value is None:
             raise NotCompiled("this `import` statement is not compiled")
         return Node(
-            "Assign", [constant(value), self._scope.write(self._check_name(alias.asname or alias.name))]
+            NodeOp.ASSIGN, [constant(value), self._scope.write(self._check_name(alias.asname or alias.name))]
         )
 
     def _find_set_attribute(self, function: ast.Name, name: ast.Name) -> str:
@@ -272,16 +277,16 @@ class _Lowering:
         if function.id != "setattr" or self._lower(function).argument is not setattr:
             return ""
         lowered = self._lower(name)
-        return lowered.argument if lowered.op == "Constant" and type(lowered.argument) is str else ""
+        return lowered.argument if lowered.op == NodeOp.CONSTANT and type(lowered.argument) is str else ""
 
     def _lower_target(self, node: ast.expr) -> Node:
         match node:
             case ast.Name(id=name):
                 return self._scope.write(self._check_name(name))
             case ast.Tuple(elts=targets) | ast.List(elts=targets):
-                return Node("Tuple", [self._lower_target(target) for target in targets])
+                return Node(NodeOp.TUPLE, [self._lower_target(target) for target in targets])
             case ast.Starred(value=target):
-                return Node("Star", [self._lower_target(target)])
+                return Node(NodeOp.STAR, [self._lower_target(target)])
         return self._lower(node)
 
     def _lower_augmented(self, node: ast.AugAssign) -> Node:
@@ -294,23 +299,28 @@ class _Lowering:
             old = Node(target.op, [first for first, _ in parts], target.argument)
             target.children = [again for _, again in parts]
         operation = Node(_name_operator(node.op), [old, self._lower(node.value)])
-        return Node("Assign", [Node("InPlace", [operation]), target])
+        return Node(NodeOp.ASSIGN, [Node(NodeOp.IN_PLACE, [operation]), target])
 
     def _lower_match(self, node: ast.Match) -> Node:
         """Each case is tried while no earlier one has matched, so that the cases are not nested."""
         keep, subject = self._scope.add_temporary(self._lower(node.subject))
         begin, is_open = self._scope.add_temporary(constant(True))
-        close = Node("Assign", [constant(False), is_open])
-        statements = [Node("Assign", [keep]), Node("Assign", [begin])]
+        close = Node(NodeOp.ASSIGN, [constant(False), is_open])
+        statements = [Node(NodeOp.ASSIGN, [keep]), Node(NodeOp.ASSIGN, [begin])]
         for case in node.cases:
             pattern = Pattern(self._scope, self._lower)
-            matches = Node("And", [is_open, pattern.test(case.pattern, subject)])
+            matches = Node(NodeOp.AND, [is_open, pattern.test(case.pattern, subject)])
             guard = self._lower(case.guard) if case.guard else constant(True)
-            guarded = Node("If", [guard, Node("Block", [close, self._lower_block(case.body)]), Node("Block")])
-            statements.append(
-                Node("If", [matches, Node("Block", [*pattern.captures, guarded]), Node("Block")])
+            guarded = Node(
+                NodeOp.IF,
+                [guard, Node(NodeOp.BLOCK, [close, self._lower_block(case.body)]), Node(NodeOp.BLOCK)],
             )
-        return Node("Block", statements)
+            statements.append(
+                Node(
+                    NodeOp.IF, [matches, Node(NodeOp.BLOCK, [*pattern.captures, guarded]), Node(NodeOp.BLOCK)]
+                )
+            )
+        return Node(NodeOp.BLOCK, statements)
 
     # -- expressions
 
@@ -324,9 +334,9 @@ class _Lowering:
             case ast.Attribute(value=owner, attr=name):
                 return _get_attribute(self._lower(owner), self._check_name(name))
             case ast.Subscript(value=holder, slice=ast.Slice(lower=start, upper=stop, step=step)):
-                return Node("Slice", lower_all([holder, start, stop, step]))
+                return Node(NodeOp.SLICE, lower_all([holder, start, stop, step]))
             case ast.Subscript(value=holder, slice=index):
-                return Node("Item", lower_all([holder, index]))
+                return Node(NodeOp.ITEM, lower_all([holder, index]))
             case ast.UnaryOp(op=op, operand=operand):
                 return Node(_name_operator(op), [self._lower(operand)])
             case ast.BinOp(left=left, op=op, right=right):
@@ -336,22 +346,23 @@ class _Lowering:
             case ast.Compare():
                 return self._lower_comparison(node)
             case ast.IfExp(test=test, body=then, orelse=otherwise):
-                return Node("If", lower_all([test, then, otherwise]))
+                return Node(NodeOp.IF, lower_all([test, then, otherwise]))
             case ast.NamedExpr(target=ast.Name(id=name), value=value):
                 target = self._scope.find_function().write(self._check_name(name))
-                return Node("Walrus", [self._lower(value)], target.argument)
+                return Node(NodeOp.WALRUS, [self._lower(value)], target.argument)
             case ast.Tuple(elts=items) if all(isinstance(item, ast.Constant) for item in items):
                 return constant(ast.literal_eval(node))
             case ast.Tuple(elts=items) | ast.List(elts=items) | ast.Set(elts=items):
-                return Node(type(node).__name__, lower_all(items))
+                return Node(NodeOp(type(node).__name__), lower_all(items))
             case ast.Starred(value=iterable):
-                return Node("Star", [self._lower(iterable)])
+                return Node(NodeOp.STAR, [self._lower(iterable)])
             case ast.Dict(keys=keys, values=values):
                 pairs = zip(keys, values, strict=True)
                 entries = [
-                    Node("Tuple", lower_all([k, v])) if k else Node("Star", lower_all([v])) for k, v in pairs
+                    Node(NodeOp.TUPLE, lower_all([k, v])) if k else Node(NodeOp.STAR, lower_all([v]))
+                    for k, v in pairs
                 ]
-                return Node("Dict", entries)
+                return Node(NodeOp.DICT, entries)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
                 return self._lower_comprehension(node)
             case ast.Call():
@@ -359,7 +370,7 @@ class _Lowering:
             case ast.Lambda():
                 return self._lower_closure(node)
             case ast.JoinedStr(values=parts):
-                return Node("CallMethod", [constant(""), Node("Tuple", lower_all(parts))], "join")
+                return Node(NodeOp.CALL_METHOD, [constant(""), Node(NodeOp.TUPLE, lower_all(parts))], "join")
             case ast.FormattedValue(value=value, conversion=conversion, format_spec=spec):
                 return call(format_field, self._lower(value), constant(conversion), *lower_all([spec]))
         raise NotCompiled("this kind of expression is not compiled")
@@ -388,7 +399,7 @@ class _Lowering:
             comparisons.append(Node(_name_operator(op), [left, right]))
             left = again
         last = Node(_name_operator(node.ops[-1]), [left, self._lower(node.comparators[-1])])
-        return Node("And", [*comparisons, last]) if comparisons else last
+        return Node(NodeOp.AND, [*comparisons, last]) if comparisons else last
 
     def _lower_comprehension(self, node: Comprehension, *, is_consumed: bool = False) -> Node:
         """With `is_consumed`, a generator is used up before any variable that it reads can be assigned."""
@@ -403,17 +414,17 @@ class _Lowering:
             headers = []
             for clause in clauses:
                 iterable = first if clause is clauses[0] else self._lower(clause.iter)
-                headers.append(("For", [self._lower_target(clause.target), iterable]))
-                headers += [("If", [self._lower(test)]) for test in clause.ifs]
+                headers.append((NodeOp.FOR, [self._lower_target(clause.target), iterable]))
+                headers += [(NodeOp.IF, [self._lower(test)]) for test in clause.ifs]
             if not isinstance(node, ast.DictComp):
                 item = self._lower(node.elt)
             elif node.value is None:
                 raise NotCompiled("this kind of comprehension is not compiled")
             else:
-                item = Node("Tuple", self._lower_all([node.key, node.value]))
+                item = Node(NodeOp.TUPLE, self._lower_all([node.key, node.value]))
         finally:
             self._scope = enclosing
-        body = Node("Yield", [item])
+        body = Node(NodeOp.YIELD, [item])
         for op, children in reversed(headers):
             body = Node(op, [*children, body])
         return Node(_COMPREHENSIONS[type(node)], [body])
@@ -425,11 +436,11 @@ class _Lowering:
             [*arguments.defaults, *arguments.kw_defaults], 1 + count - len(arguments.defaults)
         )
         children = [part for at, value in defaults if value for part in (constant(at), self._lower(value))]
-        return Node("Lambda", children, self.lower_function(node, {}, is_dropped=is_dropped))
+        return Node(NodeOp.LAMBDA, children, self.lower_function(node, {}, is_dropped=is_dropped))
 
     def _lower_call(self, node: ast.Call) -> Node:
         function = self._lower(node.func)
-        known = function.argument if function.op == "Constant" else None
+        known = function.argument if function.op == NodeOp.CONSTANT else None
         if known is builtins.super and not node.args:
             return self._lower_super()
         if known is at and len(node.args) > 1 and isinstance(method := node.args[1], ast.Attribute):
@@ -456,19 +467,19 @@ class _Lowering:
 
         arguments = [lower(argument) for argument in node.args]
         for one in node.keywords:
-            arguments.append(Node("Keyword", [lower(one.value)], one.arg and self._check_name(one.arg)))
-        if function.op == "Attribute":
-            return Node("CallMethod", [*function.children, *arguments], function.argument)
+            arguments.append(Node(NodeOp.KEYWORD, [lower(one.value)], one.arg and self._check_name(one.arg)))
+        if function.op == NodeOp.ATTRIBUTE:
+            return Node(NodeOp.CALL_METHOD, [*function.children, *arguments], function.argument)
         if known is functools.partial and arguments:
             first, *rest = arguments
-            if first.op == "Lambda":
+            if first.op == NodeOp.LAMBDA:
                 return call(bind_arguments, *arguments)
-            if first.op == "Attribute" and first.children[0].op != "Constant":
+            if first.op == NodeOp.ATTRIBUTE and first.children[0].op != NodeOp.CONSTANT:
                 return call(bind_method, *first.children, constant(first.argument), *rest)
         operation = None if has_star or node.keywords else find_operation(known)
         if operation is not None and operation[1] == len(arguments):
             return Node(operation[0], arguments)
-        return Node("Call", [function, *arguments]) if known is None else call(known, *arguments)
+        return Node(NodeOp.CALL, [function, *arguments]) if known is None else call(known, *arguments)
 
     def _lower_super(self) -> Node:
         code = self._function.__code__
@@ -480,13 +491,13 @@ class _Lowering:
 
 def _get_attribute(owner: Node, name: str) -> Node:
     """A function of a standard module becomes a constant, like one that is imported by name."""
-    module = owner.argument if owner.op == "Constant" else None
+    module = owner.argument if owner.op == NodeOp.CONSTANT else None
     if type(module) is ModuleType and is_standard(module.__name__) and callable(vars(module).get(name)):
         return constant(restore_builtin(vars(module)[name]))
-    return Node("Attribute", [owner], name)
+    return Node(NodeOp.ATTRIBUTE, [owner], name)
 
 
-def _name_operator(op: ast.AST) -> str:
+def _name_operator(op: ast.AST) -> NodeOp:
     if isinstance(op, ast.MatMult):
         raise NotCompiled("the operator @ is not compiled")
-    return type(op).__name__
+    return NodeOp(type(op).__name__)

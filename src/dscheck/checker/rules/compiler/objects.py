@@ -28,6 +28,7 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.singletons import find_singleton
 from dscheck.checker.notation.values import is_immutable, key
 from dscheck.checker.rules.compiler import code
+from dscheck.checker.rules.compiler.code import NodeOp
 
 KINDS: Final[dict[type, str]] = {
     **{cls: cls.__name__ for cls in (tuple, list, deque, dict, set, frozenset)},
@@ -229,23 +230,27 @@ def lower_constructor(cls: Any) -> code.Function:
         raise NotCompiled(f"it calls {cls.__name__}, which is not compiled")
     if not is_dataclass(cls):
         defaults = dict(zip(reversed(names), reversed(cls.__new__.__defaults__ or ()), strict=False))
-        body = code.Node("Record", [code.Node("Local", (), 1 + index) for index in range(len(names))], cls)
-        return code.Function(names, 0, len(names), defaults, 1 + len(names), code.Node("Return", [body]))
+        body = code.Node(
+            NodeOp.RECORD, [code.Node(NodeOp.LOCAL, (), 1 + index) for index in range(len(names))], cls
+        )
+        return code.Function(names, 0, len(names), defaults, 1 + len(names), code.Node(NodeOp.RETURN, [body]))
     parameters = [field.name for field in sorted(fields(cls), key=lambda field: bool(field.kw_only))]
     defaults, values = {}, []
     for field in fields(cls):
-        value = code.Node("Local", (), 1 + parameters.index(field.name))
+        value = code.Node(NodeOp.LOCAL, (), 1 + parameters.index(field.name))
         if field.default_factory is not MISSING:
             defaults[field.name] = _NOT_GIVEN
-            is_missing = code.Node("Is", [value, code.constant(_NOT_GIVEN)])
-            value = code.Node("If", [is_missing, code.call(field.default_factory), value])
+            is_missing = code.Node(NodeOp.IS, [value, code.constant(_NOT_GIVEN)])
+            value = code.Node(NodeOp.IF, [is_missing, code.call(field.default_factory), value])
         elif field.default is not MISSING:
             defaults[field.name] = field.default
         values.append(value)
-    record, kept = code.Node("Record", values, cls), code.Node("Local", (), 1 + len(names))
-    body = code.Node("Return", [record])
+    record, kept = code.Node(NodeOp.RECORD, values, cls), code.Node(NodeOp.LOCAL, (), 1 + len(names))
+    body = code.Node(NodeOp.RETURN, [record])
     if hasattr(cls, "__post_init__"):
-        finish = code.Node("Assign", [code.Node("CallMethod", [kept], "__post_init__")])
-        body = code.Node("Block", [code.Node("Assign", [record, kept]), finish, code.Node("Return", [kept])])
+        finish = code.Node(NodeOp.ASSIGN, [code.Node(NodeOp.CALL_METHOD, [kept], "__post_init__")])
+        body = code.Node(
+            NodeOp.BLOCK, [code.Node(NodeOp.ASSIGN, [record, kept]), finish, code.Node(NodeOp.RETURN, [kept])]
+        )
     positional = sum(not field.kw_only for field in fields(cls))
     return code.Function(parameters, 0, positional, defaults, 2 + len(names), body)

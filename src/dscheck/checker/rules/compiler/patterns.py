@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from dscheck._engine import NotCompiled
-from dscheck.checker.rules.compiler.code import Node, call, constant
+from dscheck.checker.rules.compiler.code import Node, NodeOp, call, constant
 from dscheck.checker.rules.compiler.scopes import Scope
 
 _MATCH_THEMSELVES: Final = (bool, int, str, tuple, list, dict, set, frozenset)
@@ -26,15 +26,15 @@ class Pattern:
     def test(self, pattern: ast.pattern, value: Node) -> Node:
         """Return the condition under which a value matches. It evaluates `value` once."""
         keep, subject = self._scope.add_temporary(value)
-        is_evaluated = Node("Or", [Node("Is", [keep, constant(None)]), constant(True)])
-        return Node("And", [is_evaluated, *self._list_tests(pattern, subject)])
+        is_evaluated = Node(NodeOp.OR, [Node(NodeOp.IS, [keep, constant(None)]), constant(True)])
+        return Node(NodeOp.AND, [is_evaluated, *self._list_tests(pattern, subject)])
 
     def _list_tests(self, pattern: ast.pattern, subject: Node) -> list[Node]:
         match pattern:
             case ast.MatchValue(value=value):
-                return [Node("Eq", [subject, self._lower(value)])]
+                return [Node(NodeOp.EQ, [subject, self._lower(value)])]
             case ast.MatchSingleton(value=value):
-                return [Node("Is", [subject, constant(value)])]
+                return [Node(NodeOp.IS, [subject, constant(value)])]
             case ast.MatchAs(pattern=inner, name=name):
                 self._capture(name, subject)
                 return self._list_tests(inner, subject) if inner else []
@@ -43,7 +43,7 @@ class Pattern:
                 tests = [self.test(one, subject) for one in patterns]
                 if len(self.captures) > count:
                     raise NotCompiled("a pattern with `|` binds a name")
-                return [Node("Or", tests)]
+                return [Node(NodeOp.OR, tests)]
             case ast.MatchSequence(patterns=patterns):
                 return self._test_sequence(patterns, subject)
             case ast.MatchClass():
@@ -52,24 +52,26 @@ class Pattern:
 
     def _capture(self, name: str | None, value: Node) -> None:
         if name is not None:
-            self.captures.append(Node("Assign", [value, self._scope.write(name)]))
+            self.captures.append(Node(NodeOp.ASSIGN, [value, self._scope.write(name)]))
 
     def _test_sequence(self, patterns: list[ast.pattern], subject: Node) -> list[Node]:
         has_star = any(isinstance(pattern, ast.MatchStar) for pattern in patterns)
-        length = Node("GtE" if has_star else "Eq", [call(len, subject), constant(len(patterns) - has_star)])
-        tests, shift = [Node("IsSequence", [subject]), length], 0
+        length = Node(
+            NodeOp.GT_E if has_star else NodeOp.EQ, [call(len, subject), constant(len(patterns) - has_star)]
+        )
+        tests, shift = [Node(NodeOp.IS_SEQUENCE, [subject]), length], 0
         for index, pattern in enumerate(patterns):
             if isinstance(pattern, ast.MatchStar):
                 shift = len(patterns)  # the later items are counted from the end
                 bounds = map(constant, (index, index + 1 - shift or None, None))
-                self._capture(pattern.name, Node("Slice", [call(list, subject), *bounds]))
+                self._capture(pattern.name, Node(NodeOp.SLICE, [call(list, subject), *bounds]))
             else:
-                tests.append(self.test(pattern, Node("Item", [subject, constant(index - shift)])))
+                tests.append(self.test(pattern, Node(NodeOp.ITEM, [subject, constant(index - shift)])))
         return tests
 
     def _test_class(self, pattern: ast.MatchClass, subject: Node) -> list[Node]:
         named = self._lower(pattern.cls)
-        if named.op != "Constant" or not isinstance(cls := named.argument, type):
+        if named.op != NodeOp.CONSTANT or not isinstance(cls := named.argument, type):
             raise NotCompiled("the class of a pattern is no global")
         tests = [call(isinstance, subject, named)]
         if cls in _MATCH_THEMSELVES and len(pattern.patterns) == 1 and not pattern.kwd_attrs:
@@ -79,5 +81,5 @@ class Pattern:
         if len(set(names)) < len(patterns):
             raise NotCompiled("a pattern does not fit its class")
         for name, inner in zip(names, patterns, strict=True):
-            tests.append(self.test(inner, Node("Attribute", [subject], name)))
+            tests.append(self.test(inner, Node(NodeOp.ATTRIBUTE, [subject], name)))
         return tests

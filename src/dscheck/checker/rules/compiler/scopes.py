@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from dscheck._engine import NotCompiled
-from dscheck.checker.rules.compiler.code import Node, constant
+from dscheck.checker.rules.compiler.code import Node, NodeOp, constant
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
@@ -67,16 +67,18 @@ class Scope:
         if is_captured and not variable.is_captured:
             variable.is_captured = True
             for target in variable.targets:
-                target.op = "Captured"
+                target.op = NodeOp.CAPTURED
         if frames:
-            return Node("Outer", [constant(frames)], variable.position)
-        return Node("Local", (), variable.position)
+            return Node(NodeOp.OUTER, [constant(frames)], variable.position)
+        return Node(NodeOp.LOCAL, (), variable.position)
 
     def write(self, name: str) -> Node:
         """Return the target for a variable of this scope."""
         variable = self._variables[name]
         variable.is_bound = True
-        variable.targets.append(Node("Captured" if variable.is_captured else "Local", (), variable.position))
+        variable.targets.append(
+            Node(NodeOp.CAPTURED if variable.is_captured else NodeOp.LOCAL, (), variable.position)
+        )
         return variable.targets[-1]
 
     def find_function(self) -> Scope:
@@ -85,4 +87,4 @@ class Scope:
     def add_temporary(self, value: Node) -> tuple[Node, Node]:
         """Return an expression that evaluates a value and keeps it, and one that reads it again."""
         position = self.frame.add()
-        return Node("Bind", [value], position), Node("Local", (), position)
+        return Node(NodeOp.BIND, [value], position), Node(NodeOp.LOCAL, (), position)

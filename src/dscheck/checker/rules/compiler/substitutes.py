@@ -15,40 +15,40 @@ from types import FunctionType, NoneType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
-from dscheck.checker.rules.compiler.code import Function, Node, call, constant
+from dscheck.checker.rules.compiler.code import Function, Node, NodeOp, call, constant
 from dscheck.checker.rules.python_functions import Effect, list_rows
 
 _ABSENT: Final = object()
 
 _OPERATORS: Final = {
-    "eq": "Eq",
-    "ne": "NotEq",
-    "lt": "Lt",
-    "le": "LtE",
-    "gt": "Gt",
-    "ge": "GtE",
-    "is_": "Is",
-    "is_not": "IsNot",
-    "add": "Add",
-    "sub": "Sub",
-    "mul": "Mult",
-    "truediv": "Div",
-    "mod": "Mod",
-    "floordiv": "FloorDiv",
-    "pow": "Pow",
-    "lshift": "LShift",
-    "rshift": "RShift",
-    "getitem": "Item",
-    "or_": "BitOr",
-    "xor": "BitXor",
-    "and_": "BitAnd",
-    "not_": "Not",
-    "neg": "USub",
-    "pos": "UAdd",
-    "invert": "Invert",
+    "eq": NodeOp.EQ,
+    "ne": NodeOp.NOT_EQ,
+    "lt": NodeOp.LT,
+    "le": NodeOp.LT_E,
+    "gt": NodeOp.GT,
+    "ge": NodeOp.GT_E,
+    "is_": NodeOp.IS,
+    "is_not": NodeOp.IS_NOT,
+    "add": NodeOp.ADD,
+    "sub": NodeOp.SUB,
+    "mul": NodeOp.MULT,
+    "truediv": NodeOp.DIV,
+    "mod": NodeOp.MOD,
+    "floordiv": NodeOp.FLOOR_DIV,
+    "pow": NodeOp.POW,
+    "lshift": NodeOp.LSHIFT,
+    "rshift": NodeOp.RSHIFT,
+    "getitem": NodeOp.ITEM,
+    "or_": NodeOp.BIT_OR,
+    "xor": NodeOp.BIT_XOR,
+    "and_": NodeOp.BIT_AND,
+    "not_": NodeOp.NOT,
+    "neg": NodeOp.NEGATIVE,
+    "pos": NodeOp.POSITIVE,
+    "invert": NodeOp.INVERT,
 }
 """The engine's operation for each of these functions of `operator`."""
-_UNARY: Final = ("Not", "USub", "UAdd", "Invert")
+_UNARY: Final = (NodeOp.NOT, NodeOp.NEGATIVE, NodeOp.POSITIVE, NodeOp.INVERT)
 
 
 def find_operation(function: object) -> tuple[str, int] | None:
@@ -57,19 +57,22 @@ def find_operation(function: object) -> tuple[str, int] | None:
     return None if op is None else (op, 1 if op in _UNARY else 2)
 
 
-def _lower_operation(op: str, count: int) -> Function:
-    operands = [Node("Local", (), 1 + position) for position in range(count)]
-    return Function(["a", "b"][:count], count, count, {}, 1 + count, Node("Return", [Node(op, operands)]))
+def _lower_operation(op: NodeOp, count: int) -> Function:
+    operands = [Node(NodeOp.LOCAL, (), 1 + position) for position in range(count)]
+    return Function(
+        ["a", "b"][:count], count, count, {}, 1 + count, Node(NodeOp.RETURN, [Node(op, operands)])
+    )
 
 
 def _lower_partial(function: Any, *arguments: Any, **keywords: Any) -> Function:
     """Return the function that passes its arguments on, after these."""
     named = Node(
-        "Dict", [Node("Tuple", [constant(name), constant(value)]) for name, value in keywords.items()]
+        NodeOp.DICT,
+        [Node(NodeOp.TUPLE, [constant(name), constant(value)]) for name, value in keywords.items()],
     )
-    named.children = [*named.children, Node("Star", [Node("Local", (), 2)])]
-    rest = Node("Star", [Node("Local", (), 1)]), Node("Keyword", [named])
-    body = Node("Return", [call(function, *map(constant, arguments), *rest)])
+    named.children = [*named.children, Node(NodeOp.STAR, [Node(NodeOp.LOCAL, (), 2)])]
+    rest = Node(NodeOp.STAR, [Node(NodeOp.LOCAL, (), 1)]), Node(NodeOp.KEYWORD, [named])
+    body = Node(NodeOp.RETURN, [call(function, *map(constant, arguments), *rest)])
     return Function((), 0, 0, {}, 3, body, has_star=True, has_keywords=True)
 
 

@@ -60,6 +60,7 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     strip_counter,
 )
 from dscheck.checker.proof.all_sizes.translation.world import StateVariable
+from dscheck.checker.rules.compiler.code import NodeOp
 
 
 def find_table_keys(value: Value) -> Collection | None:
@@ -128,7 +129,7 @@ def _put_entry(old: Collection, scope: Scope, key: Value, value: Value) -> Colle
     return Collection(dict, [*remaining.parts, added])
 
 
-def combine(run: Evaluator, op: str, left: Value, right: Value) -> Value:
+def combine(run: Evaluator, op: NodeOp, left: Value, right: Value) -> Value:
     """Return the result of an operator on two containers."""
     if any(type(one) is View and one.depth is not None for one in (left, right)):
         raise Unsupported("this operation on a generator")
@@ -139,9 +140,9 @@ def combine(run: Evaluator, op: str, left: Value, right: Value) -> Value:
         cls = set if type(right) is View else one.cls
         return run.create(Collection(cls, _SET_OPERATIONS[op](one, other)))
     if View not in (type(left), type(right)) and one.cls is other.cls:
-        if one.cls in (list, tuple) and op == "Add":
+        if one.cls in (list, tuple) and op == NodeOp.ADD:
             return make_sequence(run, one.cls, concatenate([one, other]))
-        if one.cls is dict and op == "BitOr":
+        if one.cls is dict and op == NodeOp.BIT_OR:
             return run.create(_hold(run, update_dict(one, other)))
     raise Unsupported("this operation on containers")
 
@@ -161,10 +162,10 @@ def _intersect(left: Collection, right: Collection) -> list[Part]:
 
 
 _SET_OPERATIONS: Final[dict[str, Callable[[Collection, Collection], list[Part]]]] = {
-    "BitOr": lambda left, right: left.parts + right.parts,
-    "BitAnd": _intersect,
-    "Sub": _subtract,
-    "BitXor": lambda left, right: _subtract(left, right) + _subtract(right, left),
+    NodeOp.BIT_OR: lambda left, right: left.parts + right.parts,
+    NodeOp.BIT_AND: _intersect,
+    NodeOp.SUB: _subtract,
+    NodeOp.BIT_XOR: lambda left, right: _subtract(left, right) + _subtract(right, left),
 }
 
 
@@ -363,7 +364,7 @@ def copy_container(run: Evaluator, holder: Value) -> Value:
     return run.create(_hold(run, run.open(holder)))
 
 
-def _make_set_method(op: str) -> Callable[..., Value]:
+def _make_set_method(op: NodeOp) -> Callable[..., Value]:
     def method(run: Evaluator, holder: Value, *others: Value) -> Value:
         result = run.open(holder)
         for other in others:
@@ -415,13 +416,13 @@ _CHANGES: Final[Mapping[type, _Methods]] = {
 }
 _OF_SETS: Final[_Methods] = {
     "copy": copy_container,
-    "union": _make_set_method("BitOr"),
-    "intersection": _make_set_method("BitAnd"),
-    "difference": _make_set_method("Sub"),
+    "union": _make_set_method(NodeOp.BIT_OR),
+    "intersection": _make_set_method(NodeOp.BIT_AND),
+    "difference": _make_set_method(NodeOp.SUB),
     "issubset": lambda run, holder, other: is_subset(run.open(holder), _list_members(run, other)),
     "issuperset": lambda run, holder, other: is_subset(_list_members(run, other), run.open(holder)),
     "isdisjoint": lambda run, holder, other: neg(
-        some(Collection(set, _SET_OPERATIONS["BitAnd"](run.open(holder), _list_members(run, other))))
+        some(Collection(set, _SET_OPERATIONS[NodeOp.BIT_AND](run.open(holder), _list_members(run, other))))
     ),
 }
 _OF_DICTS: Final[_Methods] = {

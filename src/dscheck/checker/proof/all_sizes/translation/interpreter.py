@@ -72,16 +72,22 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     walk,
 )
 from dscheck.checker.proof.all_sizes.translation.world import StateVariable
-from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Node
+from dscheck.checker.rules.compiler.code import ASSERTION_FAILS, RAISES, Function, Node, NodeOp
 from dscheck.checker.rules.python_functions import find_behavior
 from dscheck.common.syntax import find_definition
 
 _MAX_CALL_DEPTH: Final = 24
-_OPERATORS: Final = {"Div": "/", "LShift": "<<", "RShift": ">>", "Invert": "~", "UAdd": "+"}
+_OPERATORS: Final = {
+    NodeOp.DIV: "/",
+    NodeOp.LSHIFT: "<<",
+    NodeOp.RSHIFT: ">>",
+    NodeOp.INVERT: "~",
+    NodeOp.POSITIVE: "+",
+}
 _CONSTRUCTS: Final = {
-    "Try": "a `try` that could catch a failed guard, or has `finally`",
-    "Delete": "`del` of a local or an attribute",
-    "Slice": "an assignment to a slice",
+    NodeOp.TRY: "a `try` that could catch a failed guard, or has `finally`",
+    NodeOp.DELETE: "`del` of a local or an attribute",
+    NodeOp.SLICE: "an assignment to a slice",
 }
 """These two name the operations that are refused."""
 _BUILTINS: Final[dict[Any, Callable[..., Value]]] = (
@@ -149,27 +155,27 @@ class Interpreter(Evaluator):
     def _execute(self, node: Node) -> None:
         children = node.children
         match node.op:
-            case "Block":
+            case NodeOp.BLOCK:
                 for child in children:
                     self.execute(child)
-            case "Assign":
+            case NodeOp.ASSIGN:
                 value = self.evaluate(children[0])
                 for target in children[1:]:
                     self.assign(target, value)
-            case "If":
+            case NodeOp.IF:
                 self._branch(*children)
-            case "For":
+            case NodeOp.FOR:
                 loops.run_for(self, node)
-            case "While":
+            case NodeOp.WHILE:
                 loops.run_while(self, node)
-            case "Return":
+            case NodeOp.RETURN:
                 self._return(self.evaluate(children[0]))
-            case "Break" | "Continue":
-                self.jump(is_break=node.op == "Break")
-            case "Delete" if children[0].op == "Item":
+            case NodeOp.BREAK | NodeOp.CONTINUE:
+                self.jump(is_break=node.op == NodeOp.BREAK)
+            case NodeOp.DELETE if children[0].op == NodeOp.ITEM:
                 holder, key = map(self.evaluate, children[0].children)
                 self.split(holder, lambda one: self._delete(one, key))
-            case "Unsupported" if node.argument in (RAISES, ASSERTION_FAILS):
+            case NodeOp.UNSUPPORTED if node.argument in (RAISES, ASSERTION_FAILS):
                 self._raise()
             case _:
                 raise Unsupported(_describe(node))
@@ -207,25 +213,27 @@ class Interpreter(Evaluator):
 
     def assign(self, target: Node, value: Value, *, is_temporary: bool = False) -> None:
         match target.op:
-            case "Local" | "Captured" if is_temporary:
+            case NodeOp.LOCAL | NodeOp.CAPTURED if is_temporary:
                 self.frame.slots[target.argument] = Local(value, TRUE, value)
-            case "Local" | "Captured":
+            case NodeOp.LOCAL | NodeOp.CAPTURED:
                 self.assign_local(target.argument, value)
-            case "Tuple":
+            case NodeOp.TUPLE:
                 items = self.split(value, lambda one: self._unpack(one, target.children))
                 for position, child in enumerate(target.children):
                     item = NOTHING if items is NOTHING else items.values[position]
                     self.assign(
-                        child.children[0] if child.op == "Star" else child, item, is_temporary=is_temporary
+                        child.children[0] if child.op == NodeOp.STAR else child,
+                        item,
+                        is_temporary=is_temporary,
                     )
-            case "Attribute" | "Item":
+            case NodeOp.ATTRIBUTE | NodeOp.ITEM:
                 self._locate(target).write(value)
             case _:
                 raise Unsupported(_describe(target))
 
     def _unpack(self, value: Value, targets: Sequence[Node]) -> Value:
         items = self.iterate(value)
-        star = next((at for at, target in enumerate(targets) if target.op == "Star"), None)
+        star = next((at for at, target in enumerate(targets) if target.op == NodeOp.STAR), None)
         if star is None:
             values = items.list_items()
             return make_tuple(*values) if len(values) == len(targets) else self.fail()
@@ -241,23 +249,25 @@ class Interpreter(Evaluator):
 
     def _locate(self, node: Node) -> _Place:
         holder = self.evaluate(node.children[0])
-        if node.op == "Attribute":
+        if node.op == NodeOp.ATTRIBUTE:
             return _Place(self, holder, node.argument, attributes.get_attribute, attributes.set_attribute)
         return _Place(self, holder, self.evaluate(node.children[1]), attributes.get_item, containers.set_item)
 
     # -- expressions
 
     def test(self, node: Node) -> Term:
-        if node.op == "Not":
+        if node.op == NodeOp.NOT:
             return neg(self.test(node.children[0]))
-        if node.op not in ("And", "Or"):
+        if node.op not in (NodeOp.AND, NodeOp.OR):
             return self.is_true(self.evaluate(node))
         goes_on = TRUE
         for child in node.children:
             with self.under(goes_on):
                 if self.path is not FALSE:
-                    goes_on = both(goes_on, self.test(child) if node.op == "And" else neg(self.test(child)))
-        return goes_on if node.op == "And" else neg(goes_on)
+                    goes_on = both(
+                        goes_on, self.test(child) if node.op == NodeOp.AND else neg(self.test(child))
+                    )
+        return goes_on if node.op == NodeOp.AND else neg(goes_on)
 
     def evaluate(self, node: Node) -> Value:
         op, children = node.op, node.children
@@ -271,7 +281,7 @@ class Interpreter(Evaluator):
 
     def _read_local(self, node: Node) -> Value:
         frame = self.frame
-        for _ in range(node.children[0].argument if node.op == "Outer" else 0):
+        for _ in range(node.children[0].argument if node.op == NodeOp.OUTER else 0):
             assert frame.parent is not None
             frame = frame.parent
         if (local := frame.slots.get(node.argument)) is None:
@@ -288,7 +298,7 @@ class Interpreter(Evaluator):
 
     def _bind(self, node: Node) -> Value:
         value = self.evaluate(node.children[0])
-        self.assign(Node("Local", (), node.argument), value, is_temporary=node.op == "Bind")
+        self.assign(Node(NodeOp.LOCAL, (), node.argument), value, is_temporary=node.op == NodeOp.BIND)
         return value
 
     def _evaluate_conditional(self, node: Node) -> Value:
@@ -300,11 +310,11 @@ class Interpreter(Evaluator):
         first = self.evaluate(node.children[0])
         if len(node.children) == 1:
             return first
-        goes_on = self.is_true(first) if node.op == "And" else neg(self.is_true(first))
+        goes_on = self.is_true(first) if node.op == NodeOp.AND else neg(self.is_true(first))
         with self.under(goes_on):
             rest = NOTHING if self.path is FALSE else self.evaluate(Node(node.op, node.children[1:]))
         if type(first) is Term and type(rest) is Term and first.sort is BOOL and rest.sort is BOOL:
-            return both(first, rest) if node.op == "And" else either(first, rest)
+            return both(first, rest) if node.op == NodeOp.AND else either(first, rest)
         return choice(goes_on, rest, first)
 
     def _operate_in_place(self, node: Node) -> Value:
@@ -315,7 +325,7 @@ class Interpreter(Evaluator):
 
     def _list_items(self, node: Node) -> Collection:
         def convert(child: Node) -> Collection:
-            if child.op == "Star":
+            if child.op == NodeOp.STAR:
                 return self.iterate(self.evaluate(child.children[0]))
             return make_listed(list, [self.evaluate(child)])
 
@@ -324,7 +334,7 @@ class Interpreter(Evaluator):
     def _make_dict(self, node: Node) -> Value:
         content = Collection(dict, ())
         for child in node.children:
-            if child.op == "Star":
+            if child.op == NodeOp.STAR:
                 added = library.open_dict(self, self.evaluate(child.children[0]))
             else:
                 added = containers.build_dict(make_listed(list, [self.evaluate(child)]))
@@ -352,10 +362,10 @@ class Interpreter(Evaluator):
 
     def _evaluate_call(self, node: Node) -> Value:
         first, *others = node.children
-        if node.op == "Call":
+        if node.op == NodeOp.CALL:
             function = self.evaluate(first)
         else:
-            place = self._locate(first) if first.op in ("Attribute", "Item") else None
+            place = self._locate(first) if first.op in (NodeOp.ATTRIBUTE, NodeOp.ITEM) else None
             owner = place.read() if place else self.evaluate(first)
             if place and type(owner) is Record and owner.cls is Counter and place.is_in_variable:
                 return notation.change_counter(self, place, node.argument, *self._list_arguments(others))
@@ -367,10 +377,10 @@ class Interpreter(Evaluator):
         arguments: list[Value] = []
         keywords: dict[str, Value] = {}
         for node in nodes:
-            value = self.evaluate(node.children[0] if node.op in ("Star", "Keyword") else node)
-            if node.op == "Star":
+            value = self.evaluate(node.children[0] if node.op in (NodeOp.STAR, NodeOp.KEYWORD) else node)
+            if node.op == NodeOp.STAR:
                 arguments += self.iterate(value).list_items()
-            elif node.op != "Keyword":
+            elif node.op != NodeOp.KEYWORD:
                 arguments.append(value)
             else:
                 added = {node.argument: value} if node.argument else library.list_keywords(self, value)
@@ -551,7 +561,7 @@ def _may_catch(code: CodeType) -> bool:
 
 
 def _describe(node: Node) -> str:
-    if node.op == "Unsupported":
+    if node.op == NodeOp.UNSUPPORTED:
         return str(node.argument).replace("is not compiled", "is not translated")
     if node.op in _OPERATORS:
         return f"the operator `{_OPERATORS[node.op]}`"
@@ -570,33 +580,35 @@ def _make_record(run: Interpreter, node: Node) -> Record:
 
 
 _EXPRESSIONS: Final[dict[str, Callable[[Interpreter, Node], Value]]] = {
-    "Constant": lambda _, node: lift(node.argument),
-    "Local": Interpreter._read_local,
-    "Captured": Interpreter._read_local,
-    "Outer": Interpreter._read_local,
-    "Bind": Interpreter._bind,
-    "Walrus": Interpreter._bind,
-    "Attribute": lambda run, node: run._locate(node).read(),
-    "Item": lambda run, node: run._locate(node).read(),
-    "Slice": Interpreter._get_slice,
-    "Not": Interpreter.test,
-    "USub": lambda run, node: operators.operate(run, "Sub", ZERO, run.evaluate(node.children[0])),
-    "And": Interpreter._evaluate_connective,
-    "Or": Interpreter._evaluate_connective,
-    "If": Interpreter._evaluate_conditional,
-    "InPlace": Interpreter._operate_in_place,
-    "Tuple": lambda run, node: containers.make_sequence(run, tuple, run._list_items(node)),
-    "List": lambda run, node: containers.make_sequence(run, list, run._list_items(node)),
-    "Set": lambda run, node: containers.make_set(run, set, run._list_items(node)),
-    "Dict": Interpreter._make_dict,
-    "ListOf": lambda run, node: run.create(loops.collect(run, node)),
-    "SetOf": lambda run, node: containers.make_set(run, set, loops.collect(run, node)),
-    "DictOf": lambda run, node: run.create(containers.build_dict(loops.collect(run, node))),
-    "Generator": Interpreter._make_generator,
-    "Lambda": Interpreter._make_closure,
-    "Record": _make_record,
-    "IsInstance": lambda run, node: library.is_instance(run, *map(run.evaluate, node.children)),
-    "IsSequence": _is_sequence,
-    "Call": Interpreter._evaluate_call,
-    "CallMethod": Interpreter._evaluate_call,
+    NodeOp.CONSTANT: lambda _, node: lift(node.argument),
+    NodeOp.LOCAL: Interpreter._read_local,
+    NodeOp.CAPTURED: Interpreter._read_local,
+    NodeOp.OUTER: Interpreter._read_local,
+    NodeOp.BIND: Interpreter._bind,
+    NodeOp.WALRUS: Interpreter._bind,
+    NodeOp.ATTRIBUTE: lambda run, node: run._locate(node).read(),
+    NodeOp.ITEM: lambda run, node: run._locate(node).read(),
+    NodeOp.SLICE: Interpreter._get_slice,
+    NodeOp.NOT: Interpreter.test,
+    NodeOp.NEGATIVE: lambda run, node: operators.operate(
+        run, NodeOp.SUB, ZERO, run.evaluate(node.children[0])
+    ),
+    NodeOp.AND: Interpreter._evaluate_connective,
+    NodeOp.OR: Interpreter._evaluate_connective,
+    NodeOp.IF: Interpreter._evaluate_conditional,
+    NodeOp.IN_PLACE: Interpreter._operate_in_place,
+    NodeOp.TUPLE: lambda run, node: containers.make_sequence(run, tuple, run._list_items(node)),
+    NodeOp.LIST: lambda run, node: containers.make_sequence(run, list, run._list_items(node)),
+    NodeOp.SET: lambda run, node: containers.make_set(run, set, run._list_items(node)),
+    NodeOp.DICT: Interpreter._make_dict,
+    NodeOp.LIST_OF: lambda run, node: run.create(loops.collect(run, node)),
+    NodeOp.SET_OF: lambda run, node: containers.make_set(run, set, loops.collect(run, node)),
+    NodeOp.DICT_OF: lambda run, node: run.create(containers.build_dict(loops.collect(run, node))),
+    NodeOp.GENERATOR: Interpreter._make_generator,
+    NodeOp.LAMBDA: Interpreter._make_closure,
+    NodeOp.RECORD: _make_record,
+    NodeOp.IS_INSTANCE: lambda run, node: library.is_instance(run, *map(run.evaluate, node.children)),
+    NodeOp.IS_SEQUENCE: _is_sequence,
+    NodeOp.CALL: Interpreter._evaluate_call,
+    NodeOp.CALL_METHOD: Interpreter._evaluate_call,
 }

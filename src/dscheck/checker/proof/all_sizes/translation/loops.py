@@ -62,7 +62,7 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     put,
     walk,
 )
-from dscheck.checker.rules.compiler.code import Node
+from dscheck.checker.rules.compiler.code import Node, NodeOp
 
 _MAX_PATHS: Final = 120
 """The most iterations of a `while` loop, on all its paths together."""
@@ -148,11 +148,15 @@ def _run_in_parallel(run: Evaluator, node: Node, items: Collection, parts: list[
 
 
 def _list_assigned(node: Node, is_target: bool = False) -> Iterator[int]:
-    if node.op == "Walrus" or (is_target and node.op in ("Local", "Captured")):
+    if node.op == NodeOp.WALRUS or (is_target and node.op in (NodeOp.LOCAL, NodeOp.CAPTURED)):
         yield node.argument
     for position, child in enumerate(node.children):
-        is_child_target = {"Assign": position > 0, "For": position == 0, "Delete": True}.get(node.op, False)
-        yield from _list_assigned(child, is_child_target or (is_target and node.op in ("Tuple", "Star")))
+        is_child_target = {NodeOp.ASSIGN: position > 0, NodeOp.FOR: position == 0, NodeOp.DELETE: True}.get(
+            node.op, False
+        )
+        yield from _list_assigned(
+            child, is_child_target or (is_target and node.op in (NodeOp.TUPLE, NodeOp.STAR))
+        )
 
 
 def _forget_locals(run: Evaluator, positions: Sequence[int], before: Slots) -> None:
@@ -234,7 +238,7 @@ def find_least(variables: Sequence[Term], condition: Term) -> Term:
 def run_while(run: Evaluator, node: Node) -> None:
     """Each path through the body continues separately, so that the constants in its locals stay constants."""
     test, body, otherwise = node.children
-    if otherwise.op != "Block" or otherwise.children:
+    if otherwise.op != NodeOp.BLOCK or otherwise.children:
         raise Unsupported("`else` after `while`")
     frame = run.frame
     is_skipped, before = neg(given(run.path, frame.path)), dict(frame.slots)
@@ -281,7 +285,7 @@ def collect(run: Evaluator, node: Node) -> Collection:
     with in_any_order(run):
         _collect_clause(run, node.children[0], Part((), TRUE, None), result, depth)
     for access in run.log[start:]:
-        is_guard = access.root == GUARD and node.op != "Generator"
+        is_guard = access.root == GUARD and node.op != NodeOp.GENERATOR
         is_local = type(access.root) is Slot and access.root.frame.time > start
         is_new = type(access.root) is Cell and access.root.time >= start
         if access.mode is not Mode.READ and not (is_guard or is_local or is_new):
@@ -292,10 +296,10 @@ def collect(run: Evaluator, node: Node) -> Collection:
 def _collect_clause(run: Evaluator, clause: Node, outer: Part, result: Collection, depth: int) -> None:
     if run.path is FALSE:
         return
-    if clause.op == "Yield":
+    if clause.op == NodeOp.YIELD:
         result.parts.append(outer._replace(value=run.take(run.evaluate(clause.children[0]), None, depth)))
         return
-    if clause.op == "If":
+    if clause.op == NodeOp.IF:
         condition = run.test(clause.children[0])
         with run.under(condition):
             inner = outer._replace(condition=both(outer.condition, condition))

@@ -59,27 +59,45 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     strip_counter,
     truth,
 )
+from dscheck.checker.rules.compiler.code import NodeOp
 
-COMPARISONS: Final = ("Eq", "NotEq", "Lt", "LtE", "Gt", "GtE", "Is", "IsNot", "In", "NotIn")
+COMPARISONS: Final = (
+    NodeOp.EQ,
+    NodeOp.NOT_EQ,
+    NodeOp.LT,
+    NodeOp.LT_E,
+    NodeOp.GT,
+    NodeOp.GT_E,
+    NodeOp.IS,
+    NodeOp.IS_NOT,
+    NodeOp.IN,
+    NodeOp.NOT_IN,
+)
 BINARY: Final[dict[str, Any]] = {
-    "Add": operator.add,
-    "Sub": operator.sub,
-    "Mult": operator.mul,
-    "FloorDiv": operator.floordiv,
-    "Mod": operator.mod,
-    "Pow": operator.pow,
-    "BitOr": operator.or_,
-    "BitAnd": operator.and_,
-    "BitXor": operator.xor,
+    NodeOp.ADD: operator.add,
+    NodeOp.SUB: operator.sub,
+    NodeOp.MULT: operator.mul,
+    NodeOp.FLOOR_DIV: operator.floordiv,
+    NodeOp.MOD: operator.mod,
+    NodeOp.POW: operator.pow,
+    NodeOp.BIT_OR: operator.or_,
+    NodeOp.BIT_AND: operator.and_,
+    NodeOp.BIT_XOR: operator.xor,
 }
-_ARITHMETIC: Final = {"Add": Op.ADD, "Sub": Op.SUB, "Mult": Op.MUL, "FloorDiv": Op.DIV, "Mod": Op.MOD}
-_NEGATIONS: Final = {"NotEq": "Eq", "IsNot": "Is", "NotIn": "In"}
+_ARITHMETIC: Final = {
+    NodeOp.ADD: Op.ADD,
+    NodeOp.SUB: Op.SUB,
+    NodeOp.MULT: Op.MUL,
+    NodeOp.FLOOR_DIV: Op.DIV,
+    NodeOp.MOD: Op.MOD,
+}
+_NEGATIONS: Final = {NodeOp.NOT_EQ: NodeOp.EQ, NodeOp.IS_NOT: NodeOp.IS, NodeOp.NOT_IN: NodeOp.IN}
 _IN_PLACE: Final = {
-    (set, "BitOr"): "update",
-    (set, "BitAnd"): "intersection_update",
-    (set, "Sub"): "difference_update",
-    (dict, "BitOr"): "update",
-    (list, "Add"): "extend",
+    (set, NodeOp.BIT_OR): "update",
+    (set, NodeOp.BIT_AND): "intersection_update",
+    (set, NodeOp.SUB): "difference_update",
+    (dict, NodeOp.BIT_OR): "update",
+    (list, NodeOp.ADD): "extend",
 }
 
 
@@ -91,20 +109,20 @@ def is_node(value: Value) -> bool:
     return type(value) is Term and value.sort.kind is SortKind.NODE
 
 
-def compare(run: Evaluator, op: str, left: Value, right: Value) -> Term:
+def compare(run: Evaluator, op: NodeOp, left: Value, right: Value) -> Term:
     if op in _NEGATIONS:
         return neg(compare(run, _NEGATIONS[op], left, right))
-    if op == "Is":
+    if op == NodeOp.IS:
         return truth(run.split_pair(left, right, _is_identical))
-    if op == "In":
+    if op == NodeOp.IN:
         return truth(run.split(right, lambda holder: _is_in(run, left, holder)))
     left, right = strip_counter(run.resolve(left)), strip_counter(run.resolve(right))
-    if op == "Eq":
+    if op == NodeOp.EQ:
         are_numbers = is_number(left) and is_number(right)
         return _simplify(run, equal(left, right)) if are_numbers else equal(left, right)
-    if op in ("Gt", "GtE"):
+    if op in (NodeOp.GT, NodeOp.GT_E):
         left, right = right, left
-    return is_less(run, left, right, or_equal=op in ("LtE", "GtE"))
+    return is_less(run, left, right, or_equal=op in (NodeOp.LT_E, NodeOp.GT_E))
 
 
 def _simplify(run: Evaluator, test: Term) -> Term:
@@ -197,11 +215,11 @@ def _is_tuple_less(run: Evaluator, left: tuple[Value, ...], right: tuple[Value, 
     return ite(differs, first, rest)
 
 
-def operate(run: Evaluator, op: str, left: Value, right: Value) -> Value:
+def operate(run: Evaluator, op: NodeOp, left: Value, right: Value) -> Value:
     return run.split_pair(left, right, lambda one, other: _operate_on_cases(run, op, one, other))
 
 
-def operate_in_place(run: Evaluator, op: str, left: Value, right: Value) -> Value:
+def operate_in_place(run: Evaluator, op: NodeOp, left: Value, right: Value) -> Value:
     def operate_on_cases(one: Value, other: Value) -> Value:
         if type(one) not in (Reference, Collection) or one.cls not in MUTABLE:
             return _operate_on_cases(run, op, one, other)
@@ -214,16 +232,24 @@ def operate_in_place(run: Evaluator, op: str, left: Value, right: Value) -> Valu
     return run.split_pair(left, right, operate_on_cases)
 
 
-def _operate_on_cases(run: Evaluator, op: str, left: Value, right: Value) -> Value:
+def _operate_on_cases(run: Evaluator, op: NodeOp, left: Value, right: Value) -> Value:
     if left is None or right is None:
         return _join_types(op, left, right) or run.fail()
     one, other = strip_counter(left), strip_counter(right)
     if is_number(one) and is_number(other) and (result := _compute(run, op, one, other)) is not None:
         # A counter stays one if a plain int is added or subtracted.
-        keeps_left = one is not left and other is right and op in ("Add", "Sub") and other.sort is INT
-        keeps_right = one is left and other is not right and op == "Add" and one.sort is INT
+        keeps_left = (
+            one is not left and other is right and op in (NodeOp.ADD, NodeOp.SUB) and other.sort is INT
+        )
+        keeps_right = one is left and other is not right and op == NodeOp.ADD and one.sort is INT
         return Record(Counter, (result,)) if keeps_left or keeps_right else result
-    if type(left) is Record and type(right) is Record and left.is_tuple and right.is_tuple and op == "Add":
+    if (
+        type(left) is Record
+        and type(right) is Record
+        and left.is_tuple
+        and right.is_tuple
+        and op == NodeOp.ADD
+    ):
         return make_tuple(*left.values, *right.values)
     if {type(left), type(right)} <= {Reference, Collection, View}:
         return containers.combine(run, op, left, right)
@@ -238,19 +264,21 @@ def _refuse_views(*operands: Value) -> None:
         raise Unsupported("this operation on a generator or a view")
 
 
-def _compute(run: Evaluator, op: str, left: Term, right: Term) -> Term | None:
+def _compute(run: Evaluator, op: NodeOp, left: Term, right: Term) -> Term | None:
     if op in _ARITHMETIC:
-        if op in ("FloorDiv", "Mod"):
+        if op in (NodeOp.FLOOR_DIV, NodeOp.MOD):
             run.fail(le(as_int(right), ZERO))
         return compute(_ARITHMETIC[op], as_int(left), as_int(right))
-    if left.sort is BOOL and right.sort is BOOL and op != "Pow":
-        return {"BitOr": either(left, right), "BitAnd": both(left, right)}.get(op) or neg(eq(left, right))
-    if op == "Pow" and not 0 <= lower(right) < 64:
+    if left.sort is BOOL and right.sort is BOOL and op != NodeOp.POW:
+        return {NodeOp.BIT_OR: either(left, right), NodeOp.BIT_AND: both(left, right)}.get(op) or neg(
+            eq(left, right)
+        )
+    if op == NodeOp.POW and not 0 <= lower(right) < 64:
         raise Unsupported("this power")
     return None
 
 
-def _join_types(op: str, left: Value, right: Value) -> Value:
+def _join_types(op: NodeOp, left: Value, right: Value) -> Value:
     """Return the union of two classes; None for other operands."""
     are_types = all(one is None or type(one) in (type, UnionType) for one in (left, right))
-    return lift(left | right) if op == "BitOr" and are_types and (left or right) else None
+    return lift(left | right) if op == NodeOp.BIT_OR and are_types and (left or right) else None

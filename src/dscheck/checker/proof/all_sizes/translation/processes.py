@@ -251,7 +251,7 @@ def _find_position(run: Evaluator, declared: StateVariable, yielded: Value) -> P
         raise Unsupported("a `yield` of this value")
     for cls in position.awaited:
         handler = group and run.world.model._behaviour.find_handler(cls, group.cls)
-        if not handler or process not in handler.options.get("processes", ()):
+        if not handler or process not in handler.processes:
             raise Unsupported("a process that waits for a message that it cannot get")
     return position
 

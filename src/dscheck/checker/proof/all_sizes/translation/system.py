@@ -248,7 +248,7 @@ class TransitionSystem:
 
     def _list_actions(self) -> Iterator[Step]:
         for declared in self.model.declared("action"):
-            if "processes" in declared.options:
+            if declared.processes:
                 continue
             for part in self.list_instances(declared):
                 run = self._begin(part)
@@ -300,11 +300,11 @@ class TransitionSystem:
                 self._spend(run, fault)
             return run
 
-        if "processes" not in handler.options:
+        if not handler.processes:
             run = begin()
             self._require_none(run, run.call_located(handler.function, [MODEL, node, message]))
             yield _end_step(run, fault or handler.name, [node, message])
-        for process in handler.options.get("processes", ()):
+        for process in handler.processes:
             variable = self.world.variables[channel.destination, process.variable.name]
             for position in range(len(cases(self.state[variable]))):
                 run = begin()
