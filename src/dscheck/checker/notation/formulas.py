@@ -357,9 +357,9 @@ def _list_steps(
     model: Model, process: Process, args: tuple[Any, ...], caller: str
 ) -> tuple[tuple[str, str], ...]:
     methods = (*model.declared("action"), *model.declared("receive"))
-    own = [method for method in methods if process in method.options.get("processes", ())]
+    own = [method for method in methods if process in method.processes]
     for handler in (method for method in own if method.kind == "receive"):  # its steps have only the node
-        if len(handler.options["processes"]) > 1 or len(args) > (process.node_index == 0):
+        if len(handler.processes) > 1 or len(args) > (process.node_index == 0):
             raise ModelError(
                 f"{caller}: the step {handler.name} does not show which instance of {process.name} takes it; "
                 "test a position with at(...)"

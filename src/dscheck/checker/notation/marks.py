@@ -14,11 +14,11 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from linecache import getline
 from types import FrameType, FunctionType
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.conditions import describe_value
@@ -28,6 +28,9 @@ from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
 from dscheck.common.formatting import with_article
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.processes.instances import Process
 
 MARKED: Final = "__dscheck_marked__"
 """The class attribute that lists the marked functions which the class has lost, each with what replaced it.
@@ -98,6 +101,12 @@ class Declared:
     def is_process(self) -> bool:
         """A process is marked as an action. A model's `Behaviour` replaces it by its steps."""
         return self.options.get("decorator") == "process"
+
+    @property
+    def processes(self) -> Sequence[Process]:
+        """The processes of which it is a step; none for any other method."""
+        processes: Sequence[Process] = self.options.get("processes", ())
+        return processes
 
     @property
     def is_implicit(self) -> bool:
@@ -245,3 +254,13 @@ def declared_in(cls: type) -> list[Declared]:
         elif inherited is not None:
             methods[name] = None  # `crash_disk = None` in a subclass removes the action
     return [declared for declared in methods.values() if declared is not None]
+
+
+def set_processes(step: Callable[..., Any], processes: Sequence[Process]) -> None:
+    """Note on a generated function that it runs the code of these processes."""
+    vars(step)["processes"] = processes
+
+
+def get_processes(function: Callable[..., Any]) -> Sequence[Process]:
+    """Return the processes whose code a generated step runs; none for any other function."""
+    return getattr(function, "processes", ())

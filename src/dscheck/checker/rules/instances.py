@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.formula_building import build_formula, evaluate_condition
 from dscheck.checker.notation.formulas import Condition, Formula
+from dscheck.checker.notation.marks import get_processes
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.network import InFlight
 from dscheck.checker.notation.nodes import Node
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.operations import Event
+    from dscheck.checker.notation.processes.instances import Process
     from dscheck.checker.rules.monitors.properties import MonitoredProperty
     from dscheck.checker.rules.slot import State
 
@@ -134,6 +136,11 @@ class Instance:
     def method(self) -> Hashable:
         """Equal for the instances that run the same code. An action may be called "crash" too."""
         return self.kind == "fault", self.name, self.conjunct and self.conjunct.position
+
+    @property
+    def processes(self) -> Sequence[Process]:
+        """The processes of which it is a step; none for a plain action or a predicate."""
+        return get_processes(self.source)
 
     @property
     def takes_batch(self) -> bool:

@@ -187,7 +187,7 @@ class Moves:
         if instance.kind == "receive":
             return _lack_message(instance.label(), instance.name)
         with self._system.reading(self._position.state):
-            processes = vars(instance.source).get("processes", ())
+            processes = instance.processes
             paused = [process.read(self._system.model, instance.args) for process in processes]
         needed = f"another position: it is {paused[0]}" if paused else "an unknown guard"
         if paused and paused[0].frame is None:

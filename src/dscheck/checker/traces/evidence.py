@@ -67,7 +67,7 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
 def _find_original(
     system: System, path: Sequence[EngineStep], instance: Instance, raised: BaseException
 ) -> BaseException | None:
-    if "processes" not in vars(instance.source):
+    if not instance.processes:
         return None
     from dscheck.checker.traces.exception_origin import find_original  # it imports the translation
 

@@ -40,7 +40,7 @@ def find_original(
     """Return what an earlier step has raised, given that `instance` raises it again at the end of a path."""
     for place, process in system.model.layout.processes.places.items():
         is_called = instance.args[: len(place.arguments)] == place.arguments
-        is_own = is_called and process in vars(instance.source)["processes"]
+        is_own = is_called and process in instance.processes
         if is_own and _holds(system, place, state_at(path, -1), raised):
             return _find_first_raise(system, path, place, raised)
     return None

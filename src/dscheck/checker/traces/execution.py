@@ -50,7 +50,7 @@ def trace_step(
     system: System, instance: Instance, states: tuple[State, State], picks: Sequence[int]
 ) -> Execution:
     """`states` are those before and after the step. The result is empty for a step of no process."""
-    processes: Sequence[Process] = vars(instance.source).get("processes", ())
+    processes = instance.processes
     if not processes:
         return Execution()
     tracer = _Tracer(processes, next((one for one in instance.args if isinstance(one, Node)), None))

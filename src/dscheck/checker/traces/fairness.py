@@ -66,11 +66,7 @@ def find_starved_turn(system: System, cycle: Sequence[EngineStep]) -> str:
     """
     for tree in dict.fromkeys(tree for tree, _, _ in cycle[1:]):
         instance = system.instances[tree]
-        if (
-            instance.kind != "action"
-            or instance.fairness == UNFAIR
-            or not hasattr(instance.source, "processes")
-        ):
+        if instance.kind != "action" or instance.fairness == UNFAIR or not instance.processes:
             continue
         passed_over = []
         for (_, _, state), (step, picks, _) in pairwise(cycle):
@@ -155,7 +151,7 @@ def find_neglected_steps(
 
 def _advise(model: Model, step: Instance, strength: str) -> NeglectedStep:
     method = next(one for one in model.declared(step.kind) if one.name == step.name)
-    if not (processes := method.options.get("processes")):
+    if not (processes := method.processes):
         return NeglectedStep(step.label(), step.name, strength, f'@{step.kind}(fair="{strength}")', step.name)
     position = method.options.get("position")
     option = f'fair="{strength}"' if position is None else f'fair_at={{"{position}": "{strength}"}}'

@@ -235,7 +235,7 @@ def diff_variables(
 
 def _is_step_of(step: Instance, place: ProcessPlace) -> bool:
     """Return whether the label of a step shows that it belongs to this instance of a process."""
-    variables = [process.variable.name for process in vars(step.source).get("processes", ())]
+    variables = [process.variable.name for process in step.processes]
     return variables == [place.name] and step.args[: len(place.arguments)] == place.arguments
 
 

@@ -178,7 +178,7 @@ def _list_fault_slots(system: System) -> list[int]:
 def _list_owners(system: System, tree: int) -> Iterator[ProcessPlace]:
     """Yield the instances whose step a tree may be. A handler serves all of its node."""
     instance = system.instances[tree]
-    processes = vars(instance.source).get("processes", ())
+    processes = instance.processes
     for place, process in system.model.layout.processes.places.items():
         is_receiver = instance.kind == "receive" and place.owner is instance.args[0]
         if process in processes and (is_receiver or place.arguments == instance.args):

@@ -27,7 +27,7 @@ def describe_process_step(
     layout = system.model.layout
     written = [place for place, _, _ in occurrence.writes]
     step = replace(step, internal=tuple(_name(place) for place in written if _is_private(layout, place)))
-    if "processes" not in vars(occurrence.instance.source):
+    if not occurrence.instance.processes:
         return step
     source, calls = trace_step(system, occurrence.instance, states, step.picks)
     own = [place for place in written if layout.processes.find_owner(place)]
@@ -51,7 +51,7 @@ def describe_process_step(
 
 def _find_process(layout: Layout, instance: Instance, written: list[Place]) -> str:
     """A handler's arguments do not say which process takes the message, but that one has moved on."""
-    processes = vars(instance.source)["processes"]
+    processes = instance.processes
     places = [place for place, process in layout.processes.places.items() if process in processes]
     called = [place for place in places if instance.args[: len(place.arguments)] == place.arguments]
     found = called if len(called) == 1 else [place for place in called or places if place in written]

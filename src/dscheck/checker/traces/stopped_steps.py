@@ -135,7 +135,7 @@ def _describe(
     frame, line = own[-1].tb_frame, own[-1].tb_lineno
     if service := _find_service(own):
         is_own_action = instance.args[:1] == (service,) and hasattr(type(service), instance.name)
-        action = instance.name if is_own_action and "processes" not in vars(instance.source) else None
+        action = instance.name if is_own_action and not instance.processes else None
         if reason := explain_service_guard(system, state, service, action):
             return DisabledStep(instance.label(run.delivered), instance.name, (reason,))
     reasons = _explain_requirement(frame, line) or explain_empty_choice(frame, line)
@@ -186,7 +186,7 @@ def _find_fault(instance: Instance, run: TrackedRun) -> str:
 
 def _find_wait(instance: Instance, run: TrackedRun) -> str:
     """Return what a step needs of a process that does not wait for it; empty if that is done."""
-    processes = vars(instance.source).get("processes", ())
+    processes = instance.processes
     if instance.kind == "receive":
         return f"a process of {instance.args[0]} that waits for it" if processes and run.delivered else ""
     paused = processes[0].read(run.model, instance.args) if processes else None

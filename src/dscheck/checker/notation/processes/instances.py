@@ -334,7 +334,7 @@ def check_awaited(
                 "parameter such as `c: Client`"
             )
         handler = behaviour.find_handler(cls, type(node))
-        if handler is None or process not in handler.options.get("processes", ()):
+        if handler is None or process not in handler.processes:
             advice = f"{handler} receives it; remove one of the two" if handler else "its code never names it"
             raise ModelError(f"{process.declared} waits for {cls.__name__} at {node}, but {advice}")
 

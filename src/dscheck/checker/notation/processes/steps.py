@@ -19,7 +19,7 @@ from inspect import Parameter, Signature
 from itertools import chain, product
 from typing import TYPE_CHECKING, Any
 
-from dscheck.checker.notation.marks import Declared
+from dscheck.checker.notation.marks import Declared, set_processes
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.processes.endings import (
@@ -58,9 +58,9 @@ def list_actions(process: Process) -> Iterator[Declared]:
 
 def merge_actions(action: Declared) -> Declared:
     """Return an action, or if it is the main one of a process, one that also takes those of `fair_at`."""
-    if "processes" not in action.options or "position" in action.options:
+    if not action.processes or "position" in action.options:
         return action
-    [process] = action.options["processes"]
+    [process] = action.processes
     return _declare(process, make_step(process, (), is_listed=False), options=action.options)
 
 
@@ -119,7 +119,8 @@ def declare_ends(model: Model, *, has_actions: bool) -> Iterator[Declared]:
 
 
 def _declare(process: Process, function: Callable[..., None], **changes: Any) -> Declared:
-    """The function gets the name and the signature of the process. Audits find its code by `processes`."""
+    """The function gets the name and the signature of the process."""
     update_wrapper(function, process.declared.function, updated=())
-    vars(function)["processes"] = changes["options"]["processes"]
-    return replace(process.declared, function=function, node_classes=(), **changes)
+    declared = replace(process.declared, function=function, node_classes=(), **changes)
+    set_processes(function, declared.processes)
+    return declared

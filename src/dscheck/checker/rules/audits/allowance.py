@@ -105,5 +105,5 @@ def estimate_runs(method: Method, instance: Instance) -> float:
 
 
 def _estimate_frames(instance: Instance) -> float:
-    processes = getattr(instance.source, "processes", ())
+    processes = instance.processes
     return _COROUTINE_WORK if any(process.is_coroutine for process in processes) else 0.0

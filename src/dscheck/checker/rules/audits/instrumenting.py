@@ -27,6 +27,7 @@ from typing import Any, Final, NamedTuple, TypeGuard
 from dscheck.checker.notation.adapters import original_codes
 from dscheck.checker.notation.code_index.libraries import find_module, is_standard
 from dscheck.checker.notation.layout import Layout
+from dscheck.checker.notation.marks import get_processes
 from dscheck.checker.notation.model import Model
 from dscheck.checker.rules.audits.allowance import Part
 from dscheck.checker.rules.audits.operands import Operands, find_syntax
@@ -123,7 +124,7 @@ class Instrumentation:
             return
         self._seen.add(function)
         self.add(vars(function).get("__wrapped__"))
-        for process in vars(function).get("processes", ()):  # it is a step of these
+        for process in get_processes(function):  # it is a step of these
             self.add(process.find_body())
         code = function.__code__
         is_own = not is_standard(function.__globals__.get("__name__")) or is_generated(code)

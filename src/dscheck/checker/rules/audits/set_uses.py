@@ -24,6 +24,7 @@ from dscheck.checker.notation.code_index.libraries import find_module, is_standa
 from dscheck.checker.notation.code_index.references import Kind, Reference
 from dscheck.checker.notation.code_names import LOOKUPS, is_generated_method, used_names
 from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.marks import get_processes
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import Param
@@ -194,8 +195,8 @@ class SetUses:
 
     def _list_parts(self, value: Any) -> Iterable[Any]:
         cls = type(value)
-        if cls is FunctionType and "processes" in vars(value):  # it is a step of these
-            return [process.function for process in value.processes]
+        if cls is FunctionType and get_processes(value):  # it is a step of these
+            return [process.function for process in get_processes(value)]
         if cls is FunctionType and value.__name__ == "__repr__":  # its guard against recursion has a set
             return [vars(value).get("__wrapped__")]
         # The members of models and nodes are followed by their names.

@@ -319,7 +319,7 @@ def _is_eligible(instance: Instance, allows_all: bool) -> bool:
     """
     if instance.chooses_orders:
         return False
-    processes = getattr(instance.source, "processes", ())
+    processes = instance.processes
     is_of_service = str(getattr(instance.source, "__module__", "")).startswith(SERVICES)
     if instance.takes_batch or is_of_service or any(process.makes_calls for process in processes):
         return allows_all

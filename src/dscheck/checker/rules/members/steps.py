@@ -47,7 +47,7 @@ class ActionNarrower:
         """Add the trees of an action to `narrowed`, if one of them then chooses a member in this state."""
         system, instance = self._system, self._system.instances[tried]
         original = next(one for one in self._model.declared("action") if one.name == instance.name)
-        is_of_node = bool(original.node_classes) and "processes" not in vars(instance.source)
+        is_of_node = bool(original.node_classes) and not instance.processes
         if Definition.find(method := original.method if is_of_node else instance.source) is None:
             return False
         variant = self._variants(method)

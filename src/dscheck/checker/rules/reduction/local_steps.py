@@ -48,7 +48,7 @@ def list_process_steps(system: CompiledModel) -> Iterator[tuple[int, ProcessPlac
     for tree in system.trees("action"):
         instance = system.instances[tree]
         for place, process in places.items():
-            is_own = process in vars(instance.source).get("processes", ()) and process.name == instance.name
+            is_own = process in instance.processes and process.name == instance.name
             if is_own and key(place.arguments) == key(instance.args):
                 yield tree, place
 

@@ -115,7 +115,7 @@ class StuckCheck:
     def _may_run_forever(self) -> bool:
         """Faults have budgets, so only a loop of a process, an action or a handler can repeat."""
         steps = (*self.system.model.declared("action"), *self.system.model.declared("receive"))
-        has_plain_steps = any("processes" not in step.options for step in steps)
+        has_plain_steps = any(not step.processes for step in steps)
         return has_plain_steps or any(is_in_loop(paused) for _, paused in list_known_values(self.system))
 
     # -- with the graph

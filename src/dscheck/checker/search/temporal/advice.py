@@ -89,5 +89,5 @@ def _has_same_decorator(method: Declared, advised: Declared) -> bool:
     """Return whether both are steps of the advised processes, and have no fairness of their own position."""
     if method.options.get("position") is not None or advised.options.get("position") is not None:
         return False
-    processes = method.options.get("processes", ())
-    return bool(processes) and all(one in advised.options.get("processes", ()) for one in processes)
+    processes = method.processes
+    return bool(processes) and all(one in advised.processes for one in processes)

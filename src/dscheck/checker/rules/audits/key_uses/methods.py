@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from dscheck.checker.notation.marks import get_processes
 from dscheck.checker.notation.precision import HolderName
 from dscheck.checker.notation.properties import MONITORED, TEMPORAL
 from dscheck.checker.notation.run import name_holder
@@ -51,7 +52,7 @@ def list_methods(system: CompiledModel) -> Iterator[Method]:
         if instance.kind not in _WITHOUT_OWN_CODE and not _is_built_in(instance.source):
             groups[instance.name, instance.source].append(instance)
     for (name, source), instances in groups.items():
-        if processes := vars(source).get("processes"):
+        if processes := get_processes(source):
             yield from (Method(name, instances, process) for process in processes)
         else:
             yield Method(name, instances, None)

@@ -10,6 +10,7 @@ from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.code_index.libraries import find_module, find_package
+from dscheck.checker.notation.marks import get_processes
 from dscheck.checker.notation.source import list_files, read_model_file
 from dscheck.checker.rules.python_functions import Behavior, Order, list_behaviors
 from dscheck.checker.search.diagnostics.fast_paths.evidence import Line
@@ -55,7 +56,7 @@ def list_functions(system: System, method: str | None = None) -> list[FunctionTy
     if method is None:
         return code.functions
     sources = dict.fromkeys(unwrap(one.source) for one in system.instances if one.name == method)
-    processes = [process.function for one in sources for process in vars(one).get("processes", ())]
+    processes = [process.function for one in sources for process in get_processes(one)]
     return code.list_called(*(one for one in (*sources, *processes) if type(one) is FunctionType))
 
 

@@ -196,7 +196,7 @@ class MethodDiagnosis:
         is_possible = (
             system.may_narrow and self._instance.kind == "action" and isinstance(read.subject, Group)
         )
-        is_process = "processes" in vars(self._instance.source)
+        is_process = bool(self._instance.processes)
         if not is_possible or is_process or self._name in system.member_methods:
             return
         nodes = list(lines.list_nodes_at(read.line))
