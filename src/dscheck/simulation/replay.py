@@ -188,7 +188,7 @@ def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Tria
     for variant in variants:
         if trial.run.digest == saved.digest or not runner.host.is_virtual:
             break
-        if _shows_saved_failure(trial, saved) and not saved.is_of_this_release:
+        if not saved.is_of_this_release and (_shows_saved_failure(trial, saved) or not saved.anomalies):
             break  # no variant is likely to repeat it exactly
         with suppress(DscheckError):
             other_runner, other = attempt(variant)
