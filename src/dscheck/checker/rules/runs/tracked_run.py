@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
     from dscheck.checker.rules.encoding import Encoding
+    from dscheck.checker.rules.filters.loops import Loops
 
 _MAX_OPTIONS: Final = 4_000_000
 """The engine allocates about 30 bytes for each option of a choice at once, before it tests any limit."""
@@ -71,7 +72,8 @@ class TrackedRun(SlotRun):
         """The message that this run delivers, duplicates or loses."""
         self.recorded: list[Event] = []
         self._model, self._network = encoding.model, encoding.network
-        self._monitored, self._loops = encoding.monitored, encoding.loops
+        self._monitored = encoding.monitored
+        self._loops: Loops | None = encoding.loops
         self._prescribed_picks, self.key_orders = picks, encoding.key_orders
 
     @property
