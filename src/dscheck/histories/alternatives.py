@@ -81,6 +81,11 @@ def forget_outcomes(rows: Mask, history: History) -> History:
     )
 
 
+def forget_calls(places: npt.NDArray[np.int64], history: History) -> History:
+    """The reading in which the outcomes of the calls at these places of the file are unknown."""
+    return forget_outcomes(np.isin(history.places, places), history)
+
+
 def apply_differences(base: History, read_again: Callable[[], History], history: History) -> History:
     """The reading that results from reading the input again, with another guess.
 

@@ -335,6 +335,9 @@ FROM_JEPSEN: Final = "from_jepsen"
 FROM_LINCHECK: Final = "from_lincheck"
 """The same for a report of Lincheck."""
 
+PARTIAL: Final = "partial"
+"""The hint behind `Metadata.is_partial`."""
+
 EXCERPT: Final = "excerpt"
 """The hint behind `Metadata.is_excerpt`."""
 
@@ -416,7 +419,7 @@ class Metadata(NamedTuple):
         return cls(
             datatype=hints.get("datatype"),
             initial=hints.get("initial"),
-            is_partial=bool(hints.get("partial")),
+            is_partial=bool(hints.get(PARTIAL)),
             is_truncated=bool(hints.get("incomplete")),
             is_maelstrom_run="maelstrom" in hints,
             least_first=hints.get("order") == "min",

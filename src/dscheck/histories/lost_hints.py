@@ -11,12 +11,12 @@ from typing import Any, Final
 
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
 from dscheck.histories.encoding import to_json
-from dscheck.histories.history import EXCERPT, FINDINGS, NODE_FAILURES, History
+from dscheck.histories.history import EXCERPT, FINDINGS, NODE_FAILURES, PARTIAL, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 
 _DESCRIPTIONS: Final = {
     "initial": "the initial values of the registers",
-    "partial": "the caveat that some writers are missing",
+    PARTIAL: "the caveat that some writers are missing",
     "incomplete": "the caveat that the recording ended early",
     EXCERPT: "the caveat that the history begins in mid-run",
     "looks_like": "the caveat that the times may not be nanoseconds",
@@ -46,7 +46,7 @@ _DESCRIPTIONS: Final = {
 }
 """The hints that a verdict depends on, and the words for each in "FORMAT would lose ..."."""
 _FLAGS: Final = (
-    "partial",
+    PARTIAL,
     "incomplete",
     EXCERPT,
     "whole_final_polls",

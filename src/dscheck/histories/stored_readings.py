@@ -21,7 +21,17 @@ import numpy.typing as npt
 
 from dscheck.common.account import Omission
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import AMBIGUOUS_INPUT, FAIL, INFO, NEVER, OK, OUTCOMES, Alternative, History
+from dscheck.histories.history import (
+    AMBIGUOUS_INPUT,
+    FAIL,
+    INFO,
+    NEVER,
+    OK,
+    OUTCOMES,
+    PARTIAL,
+    Alternative,
+    History,
+)
 
 Lines = npt.NDArray[np.int64]
 VALUE_FIELDS: Final = ("process", "key", "argument", "result")
@@ -33,7 +43,8 @@ class Change(NamedTuple):
     """Under some reading, the operations on these lines have another value in one field."""
 
     field: str | int
-    """One of `VALUE_FIELDS`, or "outcome". A number is the index of a micro-operation whose key changes."""
+    """One of `VALUE_FIELDS`, or "outcome". A number is the index of a micro-operation whose key changes.
+    `PARTIAL` sets that hint, and has no lines."""
     value: Any
     lines: tuple[int, ...]
 
@@ -174,10 +185,13 @@ def _list_changes(history: History, alternative: Alternative, lines: Lines) -> t
         if count == _MAX_CHANGED:
             return None
         groups[field, code].append(int(lines[row]))
-    return tuple(
+    changes = [
         Change(field, OUTCOMES[code] if field == "outcome" else other.values.value(code), tuple(changed))
         for (field, code), changed in groups.items()
-    )
+    ]
+    if other.metadata.is_partial != history.metadata.is_partial:
+        changes.append(Change(PARTIAL, other.metadata.is_partial, ()))
+    return tuple(changes)
 
 
 def _is_comparable(history: History, other: History) -> bool:
@@ -232,7 +246,9 @@ def _apply_changes(changes: Sequence[Change], history: History) -> History:
     micro = None if history.micro is None else replace(history.micro, key=history.micro.key.copy())
     for field, value, lines in changes:
         rows = np.array([row_by_line[line] for line in lines if line in row_by_line], np.int64)
-        if field == "outcome":
+        if field == PARTIAL:
+            history = replace(history, hints={**history.hints, PARTIAL: value})
+        elif field == "outcome":
             columns["outcome"][rows] = FAIL if value == OUTCOMES[FAIL] else INFO
         elif isinstance(field, str):
             columns[field][rows] = history.values.code(value)

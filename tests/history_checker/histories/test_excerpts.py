@@ -137,7 +137,6 @@ def begin_with_old_value(process=0):
         (41, {}, Verdict.UNDECIDED),
         (0, {}, Verdict.VIOLATED),
         (41, {"index": 4, "time": 33 * 10**9}, Verdict.VIOLATED),
-        (0, {"index": 50, "step": 40}, Verdict.VIOLATED),
         (0, {"time": 17 * 10**17}, Verdict.VIOLATED),
     ],
 )

@@ -190,7 +190,8 @@ fn normalize(stream: StreamReader, sample: Option<Columns>) -> Result<Normalized
     let mut columns = stream.recorder.finish()?;
     let skipped = std::mem::take(&mut columns.skipped);
     if let Some(sample) = sample {
-        columns = Columns { warnings: columns.warnings, final_lines: columns.final_lines, ..sample };
+        let Columns { warnings, final_lines, index_gaps, .. } = columns;
+        columns = Columns { warnings, final_lines, index_gaps, ..sample };
     }
     let paired =
         has_keyed_transactions || (jepsen && split_keys(&mut columns, stream.has_key_tuples, declared)?);
@@ -269,6 +270,10 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
         .map(|note| (note.line, &note.phase, &note.name, note.detail, note.position, note.time))
         .collect();
     dict.set_item("notes", notes)?;
+    let gaps = &columns.index_gaps;
+    let longest: Vec<_> =
+        gaps.longest.iter().map(|gap| (gap.before, gap.after, gap.missing, gap.position)).collect();
+    dict.set_item("index_gaps", (longest, gaps.missing, gaps.steps))?;
     dict.set_item("unordered", columns.unordered)?;
     dict.set_item("datatype", columns.datatype)?;
     dict.set_item("counts", columns.counts)?;

@@ -11,6 +11,7 @@
 //! A transaction is one row, and its micro-operations have columns of their own.
 
 use super::Pool;
+use super::index_gaps::IndexGaps;
 use super::pool::NIL;
 
 /// Sentinel for a missing position, time or timestamp, such as that of a completion that was not recorded.
@@ -49,6 +50,7 @@ pub struct Columns {
     pub final_lines: Vec<i64>,
     /// In an excerpt: the rows of the calls that began before it. Their `invoked` is only a placeholder.
     pub earlier_rows: Vec<i64>,
+    pub index_gaps: IndexGaps,
     /// Row i owns the micro-operations `micro_ends[i - 1]..micro_ends[i]`. Empty if there are no
     /// transactions.
     pub micro_ends: Vec<i64>,

@@ -9,6 +9,7 @@
 //! * `unknown_fields`: catches misspellings.
 //! * `pool`: gives each value its code, and finds known values through a `table`.
 //! * `recorder`: pairs invocations with completions, and keeps the state of each client in `processes`.
+//! * `index_gaps`: counts the events that the field `index` shows to be missing.
 //! * `columns`, `micro_operations`: the result.
 //! * `arrange`: sorts the rows, and numbers the events.
 //! * `conventions`: interprets values such as `[key value]` pairs.
@@ -41,6 +42,7 @@ mod edn;
 mod error;
 pub mod foreign;
 mod format_options;
+mod index_gaps;
 mod json;
 mod lines;
 mod log;

@@ -23,7 +23,7 @@ import numpy.typing as npt
 from dscheck.consistency.groups import number_groups
 from dscheck.consistency.isolation.initial_elements import AliasedValues
 from dscheck.consistency.isolation.transactions import has_read_of_kind
-from dscheck.histories.history import APPEND, FAIL, OK, READ, History, MicroOperations
+from dscheck.histories.history import APPEND, FAIL, OK, PARTIAL, READ, History, MicroOperations
 from dscheck.histories.values import LIST, NIL, Codes
 
 _Steps = npt.NDArray[np.bool_]
@@ -48,7 +48,7 @@ def keep_recorded_writes(history: History) -> History:
 
 
 def mark_partial(history: History, *, is_partial: bool = True) -> History:
-    return replace(history, hints={**history.hints, "partial": is_partial})
+    return replace(history, hints={**history.hints, PARTIAL: is_partial})
 
 
 def remove_transactions(rows: npt.NDArray[np.bool_], history: History) -> History:

@@ -23,7 +23,7 @@ from dscheck.common.account import Account, Guess
 from dscheck.histories.accounting import count_omission, name_omission, with_account
 from dscheck.histories.errors import ErrorKind, HistoryError, WrongOption
 from dscheck.histories.faults import Note
-from dscheck.histories.history import FINDINGS, Event, History, MicroOperations
+from dscheck.histories.history import FINDINGS, PARTIAL, Event, History, MicroOperations
 from dscheck.histories.not_found import with_not_found_reading
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.sources.locations import split_indices, unpack_index_errors
@@ -222,7 +222,7 @@ def _with_skipped_input(history: History, columns: Columns) -> History:
     ]
     if unparsed:
         # Writes may be missing, so a read of a value that no operation wrote proves no violation.
-        history.hints["partial"] = True
+        history.hints[PARTIAL] = True
     return with_account(history, left_out=left_out)
 
 

@@ -3,6 +3,7 @@
 
 use super::{Order, Payload, RawEvent, Recorder};
 use crate::reading::error::{ErrorKind, ReadError, show};
+use crate::reading::index_gaps::IndexGaps;
 use crate::reading::pool::NIL;
 
 impl Recorder {
@@ -23,7 +24,13 @@ impl Recorder {
             Some(process) => self.processes.state_mut(process).index.replace(index),
             None => Some(i64::MIN),
         };
-        self.event_indices.check(index, before, event.line)
+        self.event_indices.check(index, before, event.line)?;
+        if self.event_indices.by_process {
+            self.columns.index_gaps = IndexGaps::default();
+        } else {
+            self.columns.index_gaps.add_event(index, self.next_position);
+        }
+        Ok(())
     }
 
     /// Checks that all events have a time or none has, and with `Order::Checked` that times never decrease.

@@ -236,6 +236,7 @@ impl Recorder {
 
     /// Records a note at the current event position.
     pub(crate) fn note(&mut self, line: u64, phase: &str, name: String, detail: i64, time: Option<i64>) {
+        self.columns.index_gaps.add_note();
         let (phase, position) = (phase.to_owned(), self.next_position);
         self.columns.notes.push(Note { line, phase, name, detail, position, time: time.unwrap_or(NEVER) });
     }

@@ -38,7 +38,7 @@ import numpy.typing as npt
 
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.formats.academic.reading import read_academic
-from dscheck.histories.history import READ, WRITE, History, MicroOperations
+from dscheck.histories.history import PARTIAL, READ, WRITE, History, MicroOperations
 from dscheck.histories.sources.files import read_all
 from dscheck.histories.values import NIL
 
@@ -59,7 +59,7 @@ def read_many(paths: Sequence[Path]) -> History:
     title = paths[0].name if len(paths) == 1 else paths[0].parent.name
     history = replace(read_academic(NAME, paths, binary=True), name=title).with_initial(None)
     if history.hints.get("notes", {}).get("reads of other files"):
-        history.hints["partial"] = True
+        history.hints[PARTIAL] = True
         if any(_HASHED_WRITE_PREFIX in read_all(path) for path in paths):
             history = _detach_hash_reads(history)
     # The engine has numbered the sessions by their positions in `paths`.

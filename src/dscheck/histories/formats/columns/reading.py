@@ -45,7 +45,7 @@ from dscheck.histories.formats.columns.status.refusals import (
 )
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.columns.typed_cells import parse_cells
-from dscheck.histories.history import UNREAD_VERSIONS, History, change_versioned
+from dscheck.histories.history import PARTIAL, UNREAD_VERSIONS, History, change_versioned
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.questions import OpenQuestions
 from dscheck.histories.sources.column import Column
@@ -241,4 +241,4 @@ def _mark_partial(history: History) -> History:
 
     A read of a value that no operation wrote is then no violation.
     """
-    return replace(change_versioned(history, _mark_partial), hints={**history.hints, "partial": True})
+    return replace(change_versioned(history, _mark_partial), hints={**history.hints, PARTIAL: True})

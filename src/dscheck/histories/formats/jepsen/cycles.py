@@ -27,7 +27,7 @@ from dscheck.histories.errors import ErrorKind, HistoryError
 from dscheck.histories.formats.detection import ELLE_TRANSACTION
 from dscheck.histories.formats.engine_columns import Columns, as_history_errors, create_reader
 from dscheck.histories.formats.jepsen.reading import build_jepsen_history
-from dscheck.histories.history import EXCERPT, History
+from dscheck.histories.history import EXCERPT, PARTIAL, History
 from dscheck.histories.sources.files import read_all
 
 NAME: Final = "jepsen-cycles"
@@ -71,7 +71,7 @@ def read(path: Path) -> History:
     if any(transaction.position is None for transaction in transactions):
         # The order within a process is unknown, so each transaction gets a process of its own.
         history = replace(history, process=np.arange(len(history), dtype=np.int64))
-    history = replace(history, hints={**history.hints, "partial": True, EXCERPT: True})
+    history = replace(history, hints={**history.hints, PARTIAL: True, EXCERPT: True})
     return with_account(history, left_out=[_REST_OF_RUN])
 
 

@@ -24,7 +24,7 @@ from dscheck.histories.sources.files import read_head
 
 _INDEX: Final = re.compile(rb'(?::index\s|"index"\s*+:)\s*+(\d{1,18})\b')
 _LOGGED_EVENT: Final = re.compile(rb"(?<!\S)(\d++)\s++:(invoke|ok|fail|info)\s")
-_MAX_PASTED_CALLS: Final = 40
+MAX_PASTED_CALLS: Final = 40
 """Whole runs may have odd process numbers, or end abruptly. So those signs count only in so few calls."""
 _INDEX_BYTES: Final = 1 << 13
 _SHORT_BYTES: Final = 1 << 15
@@ -36,9 +36,14 @@ _RUN_NANOSECONDS: Final = range(5 * 10**9, 10**12)
 """The times that suggest the middle of a run. Greater ones may be milliseconds since 1970."""
 
 
+def is_history_of_one_key(path: Path) -> bool:
+    """Return whether the file is where Jepsen saves the whole history of an independent key."""
+    return "independent" in path.absolute().parts[-3:-1]
+
+
 def find_excerpt_sign(path: Path, read_whole: Callable[[], History]) -> str:
     """Return a sign in words, or "". `read_whole` is called only for a short file."""
-    if "independent" in path.absolute().parts[-3:-1]:  # Jepsen saves the whole history of one key there
+    if is_history_of_one_key(path):
         return ""
     head = read_head(path, _SHORT_BYTES)
     if indices := list(map(int, _INDEX.findall(head[:_INDEX_BYTES]))):
@@ -48,7 +53,7 @@ def find_excerpt_sign(path: Path, read_whole: Callable[[], History]) -> str:
         return f"its first index is {min(indices)}" if is_late else ""
     if len(head) >= _SHORT_BYTES or not len(history := read_whole()):
         return ""
-    if len(history) > _MAX_PASTED_CALLS:
+    if len(history) > MAX_PASTED_CALLS:
         return _find_late_time(history)
     return _find_late_time(history) or _find_late_process(history) or _find_cut(head, history)
 

@@ -25,7 +25,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess
 from dscheck.common.formatting import plural
 from dscheck.histories.accesses import mark_calls
-from dscheck.histories.alternatives import forget_outcomes, with_alternatives
+from dscheck.histories.alternatives import forget_calls, with_alternatives
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.jepsen.draining import DRAIN
 from dscheck.histories.history import (
@@ -72,15 +72,11 @@ def complete_excerpt(history: History, earlier_rows: npt.NDArray[np.int64]) -> H
     )
     history = _without_unknown_updates(history, is_earlier)
     cause = "a call that may have taken effect before this excerpt"
-    forget = partial(_forget_calls, history.places[is_earlier])
+    forget = partial(forget_calls, history.places[is_earlier])
     history = with_alternatives(history, Alternative(cause, _REMEDY, change=forget, name="missing-events"))
     order = np.argsort(invoked)
     moved = renumber_positions(select_rows(history, order))
     return move_not_found([history], moved, mark_not_found(history)[order])
-
-
-def _forget_calls(places: npt.NDArray[np.int64], history: History) -> History:
-    return forget_outcomes(np.isin(history.places, places), history)
 
 
 def _without_unknown_updates(history: History, is_earlier: npt.NDArray[np.bool_]) -> History:

@@ -45,8 +45,9 @@ from dscheck.histories.formats.engine_columns import (
 )
 from dscheck.histories.formats.jepsen import extra_fields, final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
-from dscheck.histories.formats.jepsen.excerpt_signs import find_excerpt_sign
+from dscheck.histories.formats.jepsen.excerpt_signs import find_excerpt_sign, is_history_of_one_key
 from dscheck.histories.formats.jepsen.excerpts import complete_excerpt
+from dscheck.histories.formats.jepsen.index_gaps import allow_for_gaps
 from dscheck.histories.history import ALL, APPEND, EXCERPT_SIGN, OK, READ, SCAN, WRITE, History
 from dscheck.histories.keyed_triples import has_keyed_triples, may_have_keyed_triples
 from dscheck.histories.sources.locations import (
@@ -103,6 +104,9 @@ def build_jepsen_history(columns: Columns, path: Path, format: str) -> History:
         guesses.append(Guess(DRAIN, "a dequeue of each element"))
     notes = count_omission(len(columns["notes"]), "event", "from the nemesis", ignored=True)
     history = with_account(history, guesses=[*guesses, *guess_initial_value(history)], left_out=[notes])
+    # A folder stands for several files, which may share the events of one run.
+    if not (path.is_dir() or is_history_of_one_key(path)):
+        history = allow_for_gaps(history, columns)
     if earlier_rows := columns["earlier_rows"]:
         history = complete_excerpt(history, np.frombuffer(earlier_rows, np.int64))
     return expand_drains(_normalise_full_scans(history))

@@ -53,7 +53,7 @@ from dscheck.histories.formats.native.header import (
 from dscheck.histories.formats.native.merging import merge_histories
 from dscheck.histories.formats.native.settling import SETTLING_HINT, restore_settling
 from dscheck.histories.formats.native.writing import ALTERNATIVES_HINT, DOUBTS_HINT, TOP_LEVEL_HINTS, write
-from dscheck.histories.history import History
+from dscheck.histories.history import PARTIAL, History
 from dscheck.histories.stored_readings import restore_alternatives, restore_doubts
 from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
 from dscheck.histories.watched_calls import FIELD, CallScanner, with_watched
@@ -170,7 +170,7 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     if any(header.get("truncated") or header.get("incomplete") for header in headers):
         reason = "a recorder was killed or is still running, so others may have observed them"
         unrecorded = Omission("unrecorded operations", 1, reason, name="unfinished-recorder")
-        history.hints["partial"] = True
+        history.hints[PARTIAL] = True
         history = with_account(history, left_out=[unrecorded])
     return history
 

@@ -42,6 +42,7 @@ from dscheck.histories.history import (
     FROM_LINCHECK,
     NO_PROCESSES,
     NODE_FAILURES,
+    PARTIAL,
     WHOLE_FINAL_READS,
 )
 from dscheck.histories.sources.files import read_chunks
@@ -78,7 +79,7 @@ _HINTS: Final = (
     "late",
     "total",
     "negative_balances",
-    "partial",
+    PARTIAL,
     "incomplete",
     "notes",
     "account",
@@ -196,7 +197,8 @@ def _are_changes(entries: Any) -> bool:
 def _is_change(entry: Any) -> bool:
     match entry:
         case (field, _, tuple(lines)) if all(isinstance(line, int) for line in lines):
-            return field in ("outcome", *VALUE_FIELDS) or (isinstance(field, int) and 0 <= field < 2**31)
+            is_step = isinstance(field, int) and 0 <= field < 2**31
+            return is_step or field in ("outcome", PARTIAL, *VALUE_FIELDS)
     return False
 
 

@@ -34,6 +34,7 @@ from dscheck.histories.history import (
     NEVER,
     NODE_FAILURES,
     OUTCOMES,
+    PARTIAL,
     Alternative,
     Event,
     History,
@@ -96,7 +97,7 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
 def _merge_hints(histories: Sequence[History]) -> dict[str, Any]:
     """A later file overrides a hint, except one that reports a failure or limits the verdict."""
     hints = {name: value for history in histories for name, value in history.hints.items()}
-    for name in hints.keys() & {"partial", "incomplete"}:
+    for name in hints.keys() & {PARTIAL, "incomplete"}:
         hints[name] = any(history.hints.get(name) for history in histories)
     for name in hints.keys() & {FINDINGS, NODE_FAILURES, ASSERTION_DOUBTS}:
         hints[name] = []

@@ -31,7 +31,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.reading import read_table
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.formats.detection import CONSOLE_SPAN_FIELDS
-from dscheck.histories.history import History
+from dscheck.histories.history import PARTIAL, History
 from dscheck.histories.sources.column import MISSING
 from dscheck.histories.sources.json_objects import Object, read_objects
 
@@ -102,7 +102,7 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     history = read_table(table)
     missing = list(_detect_missing_operations(spans, outermost, table))
     if any(omission.count for omission in missing):
-        history.hints["partial"] = True
+        history.hints[PARTIAL] = True
     hosts = {next((span[name] for name in _HOSTS if name in span), None) for span in outermost.values()}
     if len(hosts) > 1:
         clocks = f"times of {len(hosts)} hosts are compared as if they had one clock"
