@@ -51,7 +51,7 @@ _ON_DEMAND: Final = (
 )
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
 _ON_DEMAND_FOR_HISTORIES: Final = "http pyexpat sqlite3 xml"
-"""Those that only the readers of histories need. Beside a model, the user's own files keep these names."""
+"""Modules that only the readers of histories need. Beside a model, the user's own files keep these names."""
 
 
 class _FallbackError(DscheckError):

@@ -6,7 +6,7 @@ import builtins
 from typing import Any, Final
 
 FrozenDict: Final[type[dict[Any, Any]]] = getattr(builtins, "frozendict", type("frozendict", (), {}))
-"""It is no subclass of `dict`, but is read like one."""
+"""`frozendict` is no subclass of `dict`, but is read like one."""
 Sentinel: Final[type[Any]] = getattr(builtins, "sentinel", type("sentinel", (), {}))
 
 DICT_TYPES: Final = (dict, FrozenDict)

@@ -133,7 +133,7 @@ def read_source(file: str, namespace: dict[str, Any] | None = None) -> Source | 
 class _Generated(NamedTuple):
     source: Source
     code: CodeType
-    """It keeps the ids valid."""
+    """Holding the code keeps the ids in `_generated` valid."""
     original: CodeType | None
 
 

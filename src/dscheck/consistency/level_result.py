@@ -121,7 +121,7 @@ class Unexplained:
 class Subject:
     """What a search for an order was given: the history as it was finally read, after any prelude."""
 
-    # It is no dataclass, or `asdict` would copy its fields.
+    # This class is no dataclass, or `asdict` would copy its fields.
     def __init__(self, history: History, specification: Specification, level: str) -> None:
         self.history, self.specification, self.level = history, specification, level
 

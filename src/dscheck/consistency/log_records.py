@@ -121,7 +121,7 @@ class _Parser:
         self._name_partition = cache(partial(name_partition, values))
         self._parse_record = cache(partial(_parse_record, values))  # most records are polled many times
         self._row = self._position = 0
-        """Those of the next record."""
+        """The row of the next record, and its position among the records of that row."""
 
     def add_operation(
         self, row: int, function: str, is_ok: bool, key: int, argument: int, result: int

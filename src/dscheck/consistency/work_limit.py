@@ -23,7 +23,7 @@ class WorkLimit:
 
     def __init__(self, seconds: float) -> None:
         self.seconds_left = seconds
-        """It is updated at the end of each block."""
+        """The work that remains. It is updated at the end of each block."""
         self._outer = self._granted = inf
 
     @classmethod

@@ -77,7 +77,7 @@ class Recovery:
         self._have_calls_ended = self._is_healthy = True
         self._silent_nodes: list[str] = []
         self._failing_functions: Collection[str] = ()
-        """Those that failed until the probes ended. A later failure had no chance to be retried."""
+        """The functions that failed until the probes ended. A later failure had no chance to be retried."""
 
     @property
     def _timeout(self) -> int:

@@ -75,7 +75,7 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
     result = get_stored(decode(code))
     arguments = [get_stored(decode(argument)) for argument in written[written != NIL][:SAMPLE_ROWS].tolist()]
     written_parts = [*arguments, *iter_scalars(tuple(arguments))]
-    # It is no placeholder if it already means nil, is part of a written value, or is a non-empty list.
+    # A result is no placeholder if it already means nil, is part of a written value, or is a non-empty list.
     if result is None or result in written_parts or (result and isinstance(result, tuple)):
         return NIL
     if "append" in history.functions and str(result).startswith(tuple(map(str, written_parts))):

@@ -6,13 +6,13 @@ A reader declares the kind where it words the remedy. It is a string, so it fits
 
 
 class ColumnRemedy(str):
-    """It says how to name or ignore a column or a field, which a converted file no longer has."""
+    """A remedy that says how to name or ignore a column or a field, which a converted file no longer has."""
 
     __slots__ = ()
 
 
 class StatusRemedy(str):
-    """It has the option `outcomes` with the log's own words, which is simpler than writing a mapping."""
+    """A remedy that gives the option `outcomes` with the log's own words, which is simpler than a mapping."""
 
     __slots__ = ()
 

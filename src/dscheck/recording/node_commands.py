@@ -50,7 +50,7 @@ class NodeCommands:
     def __init__(self) -> None:
         self._commands: list[Command] = []
         self._changed = threading.Condition(threading.Lock())
-        """It is held while a command starts, so that no fault misses that command."""
+        """This lock is held while a command starts, so that no fault misses that command."""
         self._is_up, self._pauses, self._kills = False, 0, 0
         self._owner = os.getpid()
 

@@ -139,7 +139,7 @@ class Run:
     rate: float | None = None
     """Workload steps per second, over all clients. None means as fast as possible."""
     seed: int = 0
-    """It decides the random choices of clients and faults, but not their timing."""
+    """The seed decides the random choices of clients and faults, but not their timing."""
     faults: tuple[str | CommandFault, ...] = ()
     """Built-in faults and the system's own steps by name, and faults that commands inject."""
     nodes: int = 0

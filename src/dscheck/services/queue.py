@@ -88,7 +88,7 @@ class Entry(NamedTuple):
     state: Literal["ready", "hidden", "dead", "deleted"] = "ready"
     """A deleted one is still on the disk, so that a crash may bring it back."""
     receipts: tuple[Receipt, ...] = ()
-    """Those of its deliveries that may still be acknowledged, including stale ones."""
+    """The receipts of the message's deliveries that may still be acknowledged, including stale ones."""
 
 
 class Queue(Node):

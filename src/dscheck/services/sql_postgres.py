@@ -59,7 +59,7 @@ class _Read(NamedTuple):
     table: str
     condition: Condition
     last_id: Any
-    """That of its last row, if it has stopped at its limit."""
+    """The id of the statement's last row, if it has stopped at its limit."""
 
     def includes(self, table: str, row: Row) -> bool:
         if table != self.table or (self.last_id is not None and row.id > self.last_id):
@@ -350,7 +350,7 @@ class PostgresEngine(AdvisoryEngine):
         self.wake_waiters(session)
 
     def commit(self, session: PostgresSession) -> None:
-        """That of an aborted transaction has nothing to write, and reports no error."""
+        """Commit the transaction. An aborted one has nothing to write, and reports no error."""
         self._fire_deferred_triggers(session)
         if session.isolation == "serializable":
             self._allow_false_positive(session, Statement("COMMIT"))

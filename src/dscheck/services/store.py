@@ -52,7 +52,7 @@ Snapshot = _Snapshot
 
 class _Event(NamedTuple):
     prefix: str
-    """That of the watch."""
+    """The prefix that the watch was opened with."""
     key: str
     value: Any
     """None after a delete."""

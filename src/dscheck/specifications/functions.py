@@ -90,15 +90,15 @@ class Effect(Enum):
     """What a function does to the state."""
 
     NONE = auto()
-    """It neither observes nor changes it."""
+    """The function neither observes nor changes the state."""
     READ = auto()
-    """It only observes it."""
+    """The function only observes the state."""
     WRITE = auto()
-    """It adds data that other calls can observe."""
+    """The function adds data that other calls can observe."""
     REMOVE = auto()
-    """It takes data away."""
+    """The function takes data away."""
     UPDATE = auto()
-    """It changes it in another way, such as by advancing a position."""
+    """The function changes the state in another way, such as by advancing a position."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ class Excerpt(NamedTuple):
     records: Sequence[Record]
     line_count: int
     skipped_steps: Mapping[str, int]
-    """Those of the whole log, since a line without a record may belong to any run."""
+    """The steps that the whole log names in lines without a record, since such a line may be of any run."""
 
 
 Source = Path | Sequence[Any] | Excerpt

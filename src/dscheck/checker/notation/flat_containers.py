@@ -51,7 +51,7 @@ class FlatVariable(ABC):
         self._attributes = vars(owner)
         self.is_flat = True
         self._containers: list[Any] = []
-        """Those that it has held in this run."""
+        """The containers that the variable has held in this run."""
         self._originals: list[Any] = []
         """Their contents when they were assigned."""
         self.validated: set[Packed] = set()

@@ -228,7 +228,7 @@ def inspect_type(cls: Any) -> TypeInfo:
 
 def inspect_attributes(cls: Any, readable: Container[type]) -> TypeInfo:
     """Inspect a class, whose bases among the `readable` ones are not opaque."""
-    # It is read through the descriptors of its bases, which bypass a user's `__getattribute__`.
+    # An instance is read through the descriptors of the bases, which bypass a user's `__getattribute__`.
     # A nonzero `__dictoffset__` means that instances have a dict. Without the standard descriptor of
     # `__dict__`, that dict cannot be read safely, so the class is opaque.
     bases = [base for base in cls.__mro__ if base not in readable]

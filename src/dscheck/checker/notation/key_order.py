@@ -225,7 +225,7 @@ class Variation:
         self.has_changed_constant = False
         """Whether a run has changed a constant that it got instead of a copy."""
         self.decisions: dict[Hashable, Decision] = {}
-        """Those that the runs have met, in order, by where they are."""
+        """The decisions that the runs have met, in order, by where they are."""
         self.truncated: set[Hashable] = set()
         """Where a dict has more orders than its decision offers."""
         self.watches_dicts = False

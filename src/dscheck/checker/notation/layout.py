@@ -149,7 +149,7 @@ class Layout:
         self.declared: list[Declared] = []
         """The marked methods of the model and of its nodes."""
         self.remote_nodes: list[Node] = []
-        """Those that have a @remote method."""
+        """The nodes that have a @remote method."""
         self.has_one_way_calls = False
         self.crash_counts: dict[Node, Place] = {}
         """The place of each node's number of crashes; empty unless the model uses `caller()` or @one_way."""

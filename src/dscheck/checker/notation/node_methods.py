@@ -31,7 +31,7 @@ from dscheck.common.generated_code import bind_code, compile_function, fill
 from dscheck.common.syntax import register_definition
 
 _KINDS: Final = ("action", "receive", "always", "every_step", "sometimes", "bound", *LIVENESS)
-"""Those that a node may have. The others are about the model as a whole."""
+"""The kinds of marked methods that a node may have. The others are about the model as a whole."""
 
 
 def list_declared(model: type, nodes: Sequence[Node]) -> list[Declared]:

@@ -182,7 +182,7 @@ class Run(ABC):
     returned."""
 
     layout: Layout | None = None
-    """That of the model whose state it reads; None if it reads none, or is a direct run."""
+    """The layout of the model whose state the run reads; None if it reads none, or is a direct run."""
 
     is_setup = False
     """Whether it is a run of `setup`, in which decorators may still mark methods of the model."""

@@ -93,7 +93,7 @@ class _Results:
         self._nodes, self._owners = list(layout.nodes), (layout.model, *layout.nodes)
         self._namespaces = list(map(vars, self._owners))
         self._attributes: list[dict[str, Any]] = []
-        """Those of each owner after the last run."""
+        """The attributes of each owner after the last run."""
         self._numbering = _AssignmentNumbers(layout)
         self._seen: set[Hashable] = set()
         self._is_sorted = lru_cache(maxsize=4096)(lambda holder, keys: list(keys) == holder.sort(keys))

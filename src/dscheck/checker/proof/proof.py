@@ -87,7 +87,7 @@ class Cti:
     finding: Finding
     """The violation after the last step, or its exception."""
     trace: Trace
-    """It starts in a state that need not be reachable."""
+    """The trace starts in a state that need not be reachable."""
     in_flight: tuple[TraceMessage, ...]
     """The messages in flight before the first step."""
     label: str
@@ -118,7 +118,7 @@ class ProofStats:
     footprints: int
     """Runs of the model's methods. Each covers all states that agree on what it read."""
     rules: int
-    """Those among them that are steps and change the state, and so may violate an invariant."""
+    """The footprints that are steps and change the state, and so may violate an invariant."""
     checked: int
     """The rules that were shown to preserve all invariants; all of them if the proof succeeded."""
     slots: int

@@ -105,7 +105,7 @@ instance has failed.
 
 class ConjunctOf(NamedTuple):
     tree: int
-    """That of the whole invariant."""
+    """The tree of the whole invariant."""
     position: tuple[int, ...]
     elements: tuple[Hashable, ...]
     """These two are as in `Context`."""
@@ -179,7 +179,7 @@ class Occurrence(NamedTuple):
     exception: BaseException | None
     printed: tuple[str, ...] = ()
     path: Sequence[tuple[int, int]] = ()
-    """That of its footprint."""
+    """The path of the run's footprint."""
 
     @property
     def label(self) -> str:

@@ -60,7 +60,7 @@ class MethodCost:
     line: int
     """The line whose reads differ most between the runs, or else the first line of the method."""
     compiled_runs: int = 0
-    """Those of its direct runs that the engine has made itself."""
+    """How many of the method's direct runs the engine has made itself."""
     fallbacks: tuple[Fallback, ...] = ()
     """The most frequent first."""
     cpu_seconds: float = 0.0

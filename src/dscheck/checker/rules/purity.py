@@ -69,7 +69,7 @@ class _Use(Enum):
     READ = auto()
     CALLED = auto()
     CONSUMED = auto()
-    """It calls the value, and is the only user of any iterator that this returns."""
+    """The code calls the value, and is the only user of any iterator that this returns."""
 
 
 class Purity:

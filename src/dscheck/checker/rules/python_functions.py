@@ -53,9 +53,9 @@ class Order(Enum):
 class Effect(Enum):
     NONE = auto()
     CHANGES_FIRST = auto()
-    """It changes its first argument, and may put the others, or their items, into it."""
+    """The function changes its first argument, and may put the others, or their items, into it."""
     OUTPUT = auto()
-    """It writes to a log or a stream, or asks for its settings, and changes no argument."""
+    """The function writes to a log or a stream, or asks for its settings, and changes no argument."""
 
 
 class Raises(Enum):

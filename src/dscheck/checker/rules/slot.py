@@ -92,7 +92,7 @@ class Observation:
     number: int
     evaluate: Callable[[State], int]
     subject: Slot | View | Group
-    """It observes a slot's value, a view's result, or a group's size or next member."""
+    """What is observed: a slot's value, a view's result, or a group's size or next member."""
     after: int | None = None
     """For a next member: the position at which the search starts. See `Group.next`."""
 

@@ -131,7 +131,7 @@ class System(CompiledModel):
         self._permutations: PermutationTables | None = None
         self._local_steps: LocalSteps | None = None
         self.locality: Locality | None = None
-        """That of the merged steps, or of the last sample of states; None before either."""
+        """The locality of the merged steps, or of the last sample of states; None before either."""
         self._add(fixed_steps(model))
         # The steps that deliver a message are added when it is first sent. `setup` may have sent some.
         for start in model.layout.starts:

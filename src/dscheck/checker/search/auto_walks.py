@@ -71,7 +71,7 @@ class AutoWalks:
         self._engine_budget, self._workers, self._progress = engine_budget, workers, progress
         self._walks: PausedWalks | None = None
         self._counters: dict[str, float] = {}
-        """Those of the search at its last pause."""
+        """The counters of the search at its last pause."""
 
     @property
     def violation(self) -> Result | None:

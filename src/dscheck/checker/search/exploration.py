@@ -87,7 +87,7 @@ class _OutOfReach(ControlFlow):
 
 
 class Exploration:
-    """It runs only once."""
+    """One search, from compiling the model to the result. An instance runs only once."""
 
     _system_class: ClassVar[type[System]] = System
     _keeps_states: ClassVar[bool] = True
@@ -136,7 +136,7 @@ class Exploration:
         """The result of the check for bad prefixes, if that has ended the search."""
         self._auto_walks = create_walks(self._engine_budget) if create_walks else None
         self._paused_report: Report | None = None
-        """That of the search, while it pauses for those walks."""
+        """The report of the search, while it pauses for `_auto_walks`."""
         self._auditor = Auditor(
             request, budget, allowance or Allowance(), has_checkpoint=checkpoint is not None
         )

@@ -56,7 +56,7 @@ _MIN_COLLECTED_BYTES: Final = 4 << 20
 
 
 class KeepGoing:
-    """It runs only once. `budget` has the limits of all searches together."""
+    """The series of searches, which runs only once. `budget` has the limits of all searches together."""
 
     def __init__(self, model: Model, request: Request, budget: Budget, search: Search) -> None:
         self._model, self._request, self._budget, self._search = model, request, budget, search

@@ -14,7 +14,7 @@ from dscheck.checker.notation.source import format_line
 from dscheck.common.user_frames import is_user_code, library_folders
 
 _SIGNAL: Final[int] = getattr(signal, "SIGURG", 0)
-"""It is ignored by default. Windows lacks it, and takes no samples."""
+"""SIGURG is ignored by default. Windows lacks it, and takes no samples."""
 _SAMPLE_SECONDS: Final = 0.25
 _LOGGING_SECONDS: Final = 5.0
 

@@ -139,7 +139,7 @@ def limit_states(first: Result) -> int | None:
 
 
 def is_message_label(label: HolderName) -> bool:
-    """That of a variable is `Class.name`."""
+    """Return whether the label names a class of messages. The label of a variable is `Class.name`."""
     return "." not in label
 
 

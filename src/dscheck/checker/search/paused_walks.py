@@ -108,7 +108,7 @@ class PausedWalks:
         self._earlier_work = 0.0
         self.counters: dict[str, float] = {}
         self.result: Result | None = None
-        """That of their violation."""
+        """The result with the violation that the walks have found."""
 
     @property
     def longest_run(self) -> float:

@@ -122,7 +122,7 @@ class Moves:
     def find(self, step: EnabledStep | str, chosen: Sequence[object]) -> EnabledStep:
         """Return the enabled step that the arguments of `Stepper.take` name. Raises DscheckError."""
         if isinstance(step, EnabledStep):
-            # It may be of another state or system. Its picks distinguish options that print alike.
+            # The step may be of another state or system. Its picks distinguish options that print alike.
             same = [one for one in self.enabled if one == step]
             if same:
                 return next((one for one in same if one.picks == step.picks), same[0])

@@ -105,7 +105,7 @@ class _Tracer:
     def __init__(self, processes: Sequence[Process], actor: Node | None) -> None:
         self._codes, self._actor = {process.function.__code__ for process in processes}, actor
         self.lines: dict[Line, None] = {}
-        """Those of the process and of its helpers that may pause, in the order in which they first ran."""
+        """The lines of the process and of its helpers that may pause, in the order of their first runs."""
         self.calls: list[CallRecord] = []
         self._error: BaseException | None = None
         """The exception that is leaving the method in `_callee`."""

@@ -36,7 +36,7 @@ def render_itf(
     For a trace of `follow`, `places` says where each step is in the log. `params` are the model's parameters.
     They are written as a string of JSON, because the Rust crate `itf` accepts only strings as metadata.
     """
-    # Those of processes have no encoding.
+    # The variables of processes have no encoding.
     variables = {
         name: trace.encoded.variables[name] for name in trace.start if name in trace.encoded.variables
     }

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.system import System
 
 Location = tuple[tuple[tuple[str, ...], Position], ...]
-"""That of each task; empty once the process is done."""
+"""The location of each task of a process; empty once the process is done."""
 
 
 class Move(NamedTuple):

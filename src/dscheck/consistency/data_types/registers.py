@@ -87,7 +87,7 @@ class KeyValueType(RegisterType):
         return history, np.concatenate([deletes, writes])
 
     def list_look_alikes(self, history: History) -> list[str]:
-        """It may be a `versioned-kv` if the arguments have its fields, such as a condition for a write."""
+        """Return `versioned-kv` if the arguments have that type's fields, such as a write's condition."""
         return ["versioned-kv"] if has_store_arguments(history) else []
 
     def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:

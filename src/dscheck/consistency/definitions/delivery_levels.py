@@ -6,7 +6,7 @@ from typing import Final
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
 DURABLE_ACKS: Final = "durable-acks"
-"""It implies no other level, and none implies it: a log can be exactly-once although a group rewinds.
+"""This level implies no other, and none implies it: a log can be exactly-once although a group rewinds.
 
 Many clients get no confirmation of an ack, so it determines the verdict only if it is requested.
 """

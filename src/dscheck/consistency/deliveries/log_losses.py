@@ -145,9 +145,9 @@ class MissingRecords(NamedTuple):
     """Acknowledged sends, each with the row of the last poll of a final read that lacks it."""
 
     lost: dict[LogRecord, int]
-    """Those that no final read has."""
+    """The records that no final read has."""
     lagging: dict[LogRecord, int]
-    """Those that some final reads have, and others lack."""
+    """The records that some final reads have, and others lack."""
     vanished: list[LogRecord]
     """Earlier polls of records that no final read has, and that may be those of acknowledged sends."""
 

@@ -29,7 +29,7 @@ class Cause(IntEnum):
     """Why a final read differs from what the acknowledged writes leave; the most serious comes first."""
 
     MISSING = auto()
-    """It lacks a write, which is lost or late."""
+    """The read lacks a write, which is lost or late."""
     UNKNOWN = auto()
     """No choice of the writes gives its value, which therefore does not show whether one is missing."""
     UNDECIDED = auto()

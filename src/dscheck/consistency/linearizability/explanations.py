@@ -129,7 +129,7 @@ def find_stale_read(history: History, reads: Sequence[int]) -> Witness | None:
         if latest == NEVER:  # an indeterminate write of the value may take effect at any time
             continue
         between = _find_writes_between(history, row, latest)
-        # It must have written another value. A `cas` that returned False has written none, which is `()`.
+        # An overwrite writes another value. A `cas` that returned False has written none, which is `()`.
         overwrite = next(
             (writer for writer in between if _get_written_value(history.operation(writer)) not in ((), seen)),
             None,

@@ -45,7 +45,7 @@ class _Rank(IntEnum):
     NEVER_WRITTEN = 0
     ALL_WRITES_FAILED = 1
     WRITTEN_LATER = 2
-    """It was observed before any write of it began."""
+    """The value was observed before any write of it began."""
     KEY_HAS_REPEATS = 3
     """An earlier write can explain it, but some value is written twice to its key.
 

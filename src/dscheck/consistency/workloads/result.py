@@ -24,7 +24,7 @@ class WorkloadResult:
     levels: tuple[str, ...]
     """The levels that make up the rule."""
     verdict: Verdict = Verdict.UNDECIDED
-    """That of the rule alone."""
+    """The verdict of the rule alone."""
     counts: Mapping[str, int] = field(default_factory=dict)
     """Empty if the rule is undecided, since "0 lost" would then claim too much."""
     stronger_level: str = ""

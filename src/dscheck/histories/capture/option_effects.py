@@ -30,7 +30,7 @@ class Effect(Enum):
     NONE = "no effect on the data"
     EXPIRES = "checked as if nothing expires"
     RELAXES = "checked as if it had no effect"
-    """It may permit more, such as a stale read."""
+    """The option may permit more, such as a stale read."""
     DEFAULT = "a result that equals it may mean that nothing was found"
     CONDITION = "the write counts only if its condition was true"
     UNCHECKED = "it may be a condition, which is not checked"

@@ -36,7 +36,8 @@ from dscheck.specifications.meanings import meanings
 _LEADING_ROWS: Final = 600
 """The sample begins with this many consecutive operations."""
 _ROWS_OF_SOME_KEYS: Final = 600
-"""It also has this many on a few keys, to show how a cell changes from one write of a key to the next."""
+"""The sample also has this many operations on a few keys, to show how a cell changes from one write of a key
+to the next."""
 _RARE_ROWS: Final = 50
 """This many rows are added for each function, and for the cells that the other rows lack."""
 _MAX_FUNCTIONS: Final = 20

@@ -29,7 +29,7 @@ class WorkloadCode:
         others = self._list_reachable(dir(cls)) - self._list_reachable(["__init__", "prepare", "fill"])
         reachable = self._list_reachable(checks)
         self.expected = others | reachable
-        """Those that a run should reach."""
+        """The assertions that a run should reach."""
         self.uncalled = {
             name: statements
             for name, member in vars(cls).items()

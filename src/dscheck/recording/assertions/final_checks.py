@@ -32,7 +32,7 @@ class FinalChecks:
         self._queue: list[str] = []
         """The nodes with an attempt in progress. Only the first may call `finish`."""
         self._awaiting: set[str] = set()
-        """Those whose methods with `@eventually` have not yet passed."""
+        """The nodes whose methods with `@eventually` have not yet passed."""
         self._may_have_written = False
         """Whether a call of `finish` may have had an effect."""
         self._passed_node: str | None = None

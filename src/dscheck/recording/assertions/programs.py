@@ -44,7 +44,7 @@ class ProgramAssertions:
         self.failure: FailedAssertionError | None = None
         """The first one."""
         self.account = Account()
-        """It has a doubt if a line was not understood."""
+        """The account has a doubt if a line was not understood."""
         self._unfinished = defaultdict[Hashable, bytes](bytes)
 
     def add(self, node: str, data: bytes, writer: Hashable = None) -> None:

@@ -66,7 +66,7 @@ class Observer(Protocol):
 
 
 current_observer: Final = ContextVar[Observer | None]("current_observer", default=None)
-"""It gets the value of each condition that this thread has evaluated without an exception."""
+"""The observer gets the value of each condition that this thread has evaluated without an exception."""
 all_observers: Final = WeakSet[Observer]()
 """They get those of a thread without an observer, such as one that a workload has started."""
 _statements: Final = WeakKeyDictionary[FunctionType, list[Statement]]()

@@ -136,7 +136,7 @@ def has_final_phase(workload: Workload) -> bool:
 
 
 class WorkloadAssertions:
-    """Those of one run. `timeout` is the default time limit of `@eventually`, in seconds.
+    """A workload's assertions in one run. `timeout` is the default time limit of `@eventually`, in seconds.
 
     A workload that `has_own_operations` makes no request itself, so none of its own errors is that of a call.
     One that `is_forked` has its clients in several processes.
@@ -167,7 +167,7 @@ class WorkloadAssertions:
         """The nodes for which `finish` has been called."""
         self._repetitions: dict[str, Repetition] = {}
         self._early_repetitions: dict[str, Repetition] = {}
-        """Those of the last call of `try_all`. Later calls of `act` change the data that they compare."""
+        """The repetitions of the last `try_all`. Later calls of `act` change the data that they compare."""
         self._hidden_failure: Doubt | None = None
         """The first that those have had."""
         self._returning_false: set[str] = set()
@@ -176,7 +176,7 @@ class WorkloadAssertions:
         self._acts = 0
         self._first_act_time = inf
         self._calls: int | None = None
-        """Those before the final checks. An `act` counts even if it fails, since it may have left work."""
+        """The calls before the final checks. An `act` that fails counts too, since it may have left work."""
         self.late_attempts = 0
         """The attempts that were repeated after their time limit. Each begins `longest_wait` anew."""
         self.backoff = 0.0

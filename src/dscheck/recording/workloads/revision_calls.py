@@ -17,7 +17,7 @@ from dscheck.recording.workloads.workload import Client
 PROBE_KEY: Final = "k0"
 """The key that is read when only the revision matters, or whether the node serves reads."""
 _END_OF_KEYS: Final = "~"
-"""It sorts after every key of the workload."""
+"""A key that sorts after every key of the workload."""
 
 
 def open_store(client: Client, *, is_linearizable: bool = False) -> EtcdStore:

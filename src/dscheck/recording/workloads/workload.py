@@ -96,7 +96,7 @@ class Client:
     session: Session
     """The client's connection to its node."""
     recorder: Recorder
-    """It writes the history, for all clients."""
+    """The recorder that writes the history, for all clients."""
     random: Random
     """The client's own random generator, derived from the run's seed."""
     progress: Progress

@@ -25,7 +25,7 @@ _OUTPUT_FILE: Final = "dscheck-output"
 _MAX_VARIABLE_BYTES: Final = 100_000
 """Linux allows 128 KiB."""
 _SEED: Final = 1
-"""It differs from the command's, so that the check gets other process ids and names of temporary files."""
+"""The check's seed differs from the command's, so that it gets other process ids and temporary names."""
 
 
 class Answer(NamedTuple):

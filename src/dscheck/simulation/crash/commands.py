@@ -23,7 +23,7 @@ from dscheck.common.launching.access import get_access, inherit_variables
 from dscheck.simulation.machines.program import Program
 
 CACHE_FOLDER: Final = "/tmp/dscheck-cache"
-"""It is outside the home folder, so that caches are no part of a state."""
+"""The caches are outside the home folder, so that they are no part of a state."""
 _SHELL: Final = "/bin/sh"
 _SHELLS: Final = ("sh", "bash", "dash", "zsh")
 _SHELL_WORD: Final = re.compile(

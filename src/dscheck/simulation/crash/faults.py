@@ -40,17 +40,17 @@ class Trial(NamedTuple):
     """A state that a fault has left, and the check's answer to it."""
 
     point_index: int
-    """That of the point in the run without a fault."""
+    """The index that this point has in the run without a fault."""
     point: Point
     operations: Sequence[Operation]
-    """Those of the run. After a crash, they include the ones that it has prevented."""
+    """The operations of the run. After a crash, they include the ones that it has prevented."""
     state: State
     answer: Answer
     loss: PowerLoss | None = None
     has_hung: bool = False
     """Whether the command has hung after an error."""
     caveats: Caveats | None = None
-    """Those of the command, if it had a run of its own."""
+    """The caveats of the command, if it had a run of its own."""
 
 
 class _Finished(NamedTuple):
@@ -75,7 +75,7 @@ class FaultTest:
     seconds: float = 0
     """The real time that those have taken."""
     sampled_points: set[int] = field(default_factory=set)
-    """Those at which only some outcomes of a power loss were tried."""
+    """The points at which only some outcomes of a power loss were tried."""
     has_diverged: bool = False
     """Whether the command did something else than in its first run, before any fault."""
     caveats: Caveats = field(default_factory=Caveats)

@@ -85,7 +85,7 @@ class _Variant(NamedTuple):
 
 class _File(NamedTuple):
     names: Sequence[str]
-    """It has several if it has hard links, and none if it was removed."""
+    """A file has several names if it has hard links, and none if it was removed."""
     variants: Sequence[_Variant]
     is_sampled: bool
 

@@ -31,7 +31,7 @@ MODE_CHANGES: Final = ("chmod", "fchmod", "fchmodat")
 OPENINGS: Final = ("open", "openat", "creat")
 _SHOWN_OUTPUT: Final = 50
 _STDOUT_PREFIX: Final = b"\0stdout\0"
-"""It marks the chunks of the log that were written to standard output."""
+"""This prefix marks the chunks of the log that were written to standard output."""
 
 
 class Effect(Enum):

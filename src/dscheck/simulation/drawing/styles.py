@@ -292,7 +292,7 @@ _STYLES: Final = (
     Style(_restart_the_bridge, CRASHES, length=2, calls=0.6, nodes=2),
     Style(_restart_between_phases, CRASHES, length=0.3, calls=0.6, keys=(1, 2), nodes=2),
 )
-"""Those with many restarts come late, because a program that starts slowly gets few runs."""
+"""The styles with many restarts come late, because a program that starts slowly gets few runs."""
 _STALLS: Final = Style(_crash_during_stall, CRASHES, calls=2)
 """With `Settings.aims_crashes`, it takes the seeds 5, 9, 13 and so on, since a stall has many points."""
 CATCH_UP: Final = Style(lambda _: iter(()), CRASHES, length=3, calls=2)

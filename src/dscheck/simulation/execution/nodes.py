@@ -74,7 +74,7 @@ class Surroundings:
     notes_events: bool = False
     """Whether the nodes fill `node_events`, and notice points. That takes time."""
     watches: defaultdict[str, list[Watch]] = field(default_factory=lambda: defaultdict(list))
-    """Those of each node, which may not exist yet."""
+    """The watches of each node, which may not exist yet."""
     on_data_at_risk: Callable[[str], None] = lambda _node: None
     """Called with the name of a node after a turn in which a power loss could have done harm; see `Turn`."""
 

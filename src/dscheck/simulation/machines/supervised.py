@@ -201,7 +201,7 @@ class SupervisedMachine(Machine):
     """The supervisor's reply to the `configuration` is the node's folder."""
 
     aliases: Mapping[str, str]
-    """Those of its host, which apply to its commands and their environments."""
+    """The aliases of the host, which apply to the machine's commands and their environments."""
     tables: Mapping[str, str]
     is_isolated: bool
     common_folder: str

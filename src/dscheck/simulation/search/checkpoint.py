@@ -118,7 +118,7 @@ class Checkpoint:
         if path := find_changed_file(self._manifest["files"]):
             raise self._refuse(f"{path} has changed")
         self.summaries = dict(self._read_summaries())
-        """Those of earlier searches, by their seeds."""
+        """The summaries of earlier searches, by their seeds."""
 
     def _refuse(self, difference: str) -> OutdatedCheckpointError:
         return OutdatedCheckpointError(

@@ -141,7 +141,7 @@ class _Batch:
     sources: Sources | None
     """The code of a user's workload. The setup then has only the name of its class."""
     formatter: OptionFormatter
-    """It writes the name of an option as a flag or as a keyword."""
+    """The formatter writes the name of an option as a flag or as a keyword."""
     first_seed: int
     """The first seed of the whole search."""
     drafts: list[Draft]

@@ -33,14 +33,14 @@ from dscheck.simulation.trace import Run, list_struck_kinds
 _SHOWN_STEPS: Final = 10
 """The report shows at most so many calls, and as many faults."""
 _LAST_FAULTS: Final = 3
-"""It also shows so many of the last faults that struck before the failure."""
+"""The report also shows so many of the last faults that struck before the failure."""
 _VERBOSE_STEPS: Final = 500
 _NAMED_CLIENTS: Final = 20
 _QUOTED_NODES: Final = 3
 _QUOTED_LINES: Final = 12
 """The log lines that the nodes which did not recover share."""
 _POSITION_LINES: Final = 5
-"""Those that the faults of an application share."""
+"""The log lines that the faults of an application share."""
 _ERROR_LINE: Final = re.compile(rb"(?im)^.*(?:error|fatal|exception|panic).*$")
 
 

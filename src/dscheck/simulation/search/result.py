@@ -73,7 +73,7 @@ class Simulation(Outcome):
     repeated: int
     """The number of seeds that were run twice, as a test that runs repeat exactly."""
     differing: tuple[int, ...]
-    """Those of them that did not repeat exactly."""
+    """The repeated seeds that did not repeat exactly."""
     difference: Difference | None = None
     """If two runs of a plan differed, the first system call, message or line that did."""
     real_time_reason: str

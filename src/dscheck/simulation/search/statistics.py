@@ -46,7 +46,7 @@ class Statistics:
     chose neither.
     """
     struck: Counter[str] = field(default_factory=Counter)
-    """Those of them that struck."""
+    """The `injected` faults that struck."""
     errors: dict[str, str] = field(default_factory=dict)
     """The last error of each own step of the user's system."""
     call_errors: dict[str, str] = field(default_factory=dict)

@@ -69,7 +69,7 @@ class Summary:
     """Whether a second run of this seed was identical; None if the seed was run only once."""
     difference: Difference | None = None
     run: Run | None = None
-    """It is large, so it is None unless the report may show it."""
+    """A run is large, so this is None unless the report may show it."""
     error: DscheckError | None = None
     parent: Parent | None = None
     host_files: frozenset[str] = frozenset()
@@ -122,7 +122,7 @@ class Tally:
         """Where the two runs of the first of those seeds began to differ."""
         self.caveats = Caveats()
         self.coverage = Coverage()
-        """That of the runs that passed."""
+        """The coverage of the runs that passed."""
         self.given_up_levels: set[str] = set()
         """The levels that were given up in a run that passed."""
         self.has_failure = False

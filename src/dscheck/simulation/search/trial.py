@@ -209,7 +209,7 @@ class Setup:
     tables: Mapping[str, str] = field(default_factory=dict)
     """In a replay, the saved run's /etc/passwd and the like, if the nodes get those instead of the host's."""
     acceptance: Account = field(default_factory=Account)
-    """It has only the doubts that the search's options accept."""
+    """An account with only the doubts that the search's options accept."""
 
     default_runs: ClassVar = DEFAULT_RUNS
     has_checkpoints: ClassVar = False

@@ -58,7 +58,7 @@ def substitute_clocks(classes: Iterable[type]) -> Iterator[None]:
         return variables.get("__name__") in names or (isinstance(file, str) and is_user_code(file))
 
     class SimulatedTime(ModuleType):
-        """It also serves the modules that are imported during the run."""
+        """A class for the module `time`, which also serves the modules that are imported during the run."""
 
         def __getattribute__(self, name: str) -> Any:
             value = super().__getattribute__(name)

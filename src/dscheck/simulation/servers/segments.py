@@ -57,7 +57,7 @@ class Kind(IntEnum):
     ZERO_WINDOW = 10
     """The receive buffer is full."""
     WINDOW_UPDATE = 11
-    """It has space again."""
+    """The receive buffer has space again."""
     SYNC = 14
     """A sync has begun. The data is the name of the file."""
     SYNCED = 15

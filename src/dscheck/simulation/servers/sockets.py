@@ -72,7 +72,7 @@ class ClientHost:
 
 
 class ClientSocket:
-    """It has the methods of `socket.socket` that a blocking client needs."""
+    """A simulated socket, with the methods of `socket.socket` that a blocking client needs."""
 
     def __init__(self, host: ClientHost, own: Address, peer: Address, timeout: float | None) -> None:
         self._host, self._own, self._peer, self._timeout = host, own, peer, timeout

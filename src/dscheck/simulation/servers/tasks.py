@@ -38,7 +38,7 @@ class Tasks:
         self._events, self._runtime, self.refusals = events, runtime, refusals
         self._unfinished: list[Task] = []
         self._idle: list[Coroutine] = []
-        """Those of ended tasks, for reuse, since a new thread is expensive."""
+        """The coroutines of ended tasks, for reuse, since a new thread is expensive."""
         self._current: Task | None = None
 
     @property

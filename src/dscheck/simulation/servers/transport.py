@@ -320,7 +320,7 @@ class Transport:
             end.unanswered_probes = 0
             self._report_acknowledged(end)
         if end.has_sent_close and end.has_received_close and not queue and self._is_listed(end):
-            # It is not gone: like a socket in TIME_WAIT, it still acknowledges.
+            # The end is not gone: like a socket in TIME_WAIT, it still acknowledges.
             del self._ends[end.address, end.peer_address]
             end.has_zero_window = False
 

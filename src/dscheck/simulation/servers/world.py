@@ -49,7 +49,7 @@ from dscheck.simulation.settings import Settings
 
 
 class ServerWorld(World):
-    """It begins without nodes. A node exists once the system has started a server on its host."""
+    """This world begins without nodes. A node exists once the system has started a server on its host."""
 
     def __init__(
         self, host: SupervisedHost, tasks: Tasks, settings: Settings, seed: int, events: EventQueue

@@ -30,26 +30,26 @@ Position = tuple[int | None, int | None]
 
 class Kind(Enum):
     LOCAL = auto()
-    """It accesses only its own frame, as do the next four."""
+    """The instruction accesses only its own frame, as do the next four."""
     COPY = auto()
-    """It duplicates the value on top of the stack."""
+    """The instruction duplicates the value on top of the stack."""
     RAISE = auto()
     RETURN = auto()
     RETURN_NONE = auto()
     TRUTH_TEST = auto()
     """For a shared container, that reads whether it is empty."""
     READ = auto()
-    """It only reads an attribute or a non-local variable."""
+    """The instruction only reads an attribute or a non-local variable."""
     WRITE = auto()
-    """It assigns or deletes an attribute or a non-local variable."""
+    """The instruction assigns or deletes an attribute or a non-local variable."""
     ITEM_WRITE = auto()
-    """It assigns or deletes an item or a slice."""
+    """The instruction assigns or deletes an item or a slice."""
     CALL = auto()
     OPERATOR = auto()
     """Any other instruction that may change its operands."""
     IMPORT = auto()
     OTHER = auto()
-    """It may read shared objects, or run any code."""
+    """The instruction may read shared objects, or run any code."""
     UNKNOWN = auto()
 
 

@@ -95,7 +95,7 @@ class _Occurrence:
     """By the name of each part that the record does not show: whether some possible state gives it `value`.
     """
     examples: dict[str, _Part] = field(default_factory=dict)
-    """Those parts in the first possible state."""
+    """The parts that `parts` names, as they are in the first possible state."""
 
 
 class IgnoredFields:

@@ -38,7 +38,7 @@ class NamedObjects:
         found = filter(None, map(self._bind, code.iter_references(code.with_classes)))
         self._all = list({(binding.label, id(binding.value)): binding for binding in found}.values())
         self.used = [one for one in self._all if one.name is None or code.may_use(one.name)]
-        """Those that steps and properties may use."""
+        """The bindings that steps and properties may use."""
 
     def _bind(self, reference: Reference) -> Binding | None:
         kind, value, name, label, holder = reference

@@ -331,7 +331,7 @@ def _from_standard_object(value: Any) -> Iterable[Reference] | None:
 
 
 def refer_to_attributes(value: Any) -> list[Reference]:
-    """It calls no `__getattr__`, since the object may be a lazy proxy."""
+    """Return a reference to each attribute, without calling `__getattr__`: `value` may be a lazy proxy."""
     cls: Any = type(value)
     attributes: dict[str, Any] = {}
     with suppress(Exception):  # it has no `__dict__`, or a property of that name

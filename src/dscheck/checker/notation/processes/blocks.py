@@ -23,7 +23,7 @@ HIDDEN: Final = "_dscheck_"
 REGISTERS: Final = {
     name: HIDDEN + name.lower() for name in ("MODEL", "FRAME", "SENT", "THROWN", "BLOCK", "A", "B")
 }
-"""Those of them that no frame has. `A` and `B` hold a value from one statement to the next."""
+"""The added variables that no frame has. `A` and `B` hold a value from one statement to the next."""
 SCOPES: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ClassDef)
 _PAUSES: Final = (ast.Yield, ast.YieldFrom, ast.Await, ast.AsyncFor, ast.AsyncWith)
 
@@ -31,7 +31,7 @@ _PAUSES: Final = (ast.Yield, ast.YieldFrom, ast.Await, ast.AsyncFor, ast.AsyncWi
 class Handler(NamedTuple):
     block: Block
     variable: str
-    """It gets the exception."""
+    """The variable that gets the exception."""
 
 
 @dataclass(eq=False)

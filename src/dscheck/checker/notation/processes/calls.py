@@ -249,7 +249,7 @@ class LateRequest(Message):
 
 
 class AnonymousLateRequest(LateRequest, anonymous=True):
-    """That of a process without a node."""
+    """The late request of a process without a node."""
 
 
 @dataclass(frozen=True)
@@ -292,13 +292,13 @@ class CallScope:
     """A context manager around a step in which remote calls are made or run."""
 
     node: Node | None
-    """That of the calling process."""
+    """The node of the calling process."""
     late: LateRequest | None = None
     """The late request that the step runs."""
     is_in_method: bool = False
     run: object = field(default_factory=current_run)
     _calls: list[tuple[Generator[Any, Any, Any], str]] = field(default_factory=list)
-    """Those that the step has made, each with its description."""
+    """The calls that the step has made, each with its description."""
     cancelled: list[tuple[Node, Request]] = field(default_factory=list)
     """The calls that the step has ended before their methods ran."""
 

@@ -132,7 +132,7 @@ class Process:
             )
         of_nodes = (all(isinstance(one, Node) for one in members or ()) for _, _, members in self.ranges)
         self.node_index = next((index for index, is_node in enumerate(of_nodes) if is_node), None)
-        """That of the parameter on whose node it runs."""
+        """The index of the parameter on whose node the process runs."""
         self.is_table = len(self.ranges) > (self.node_index is not None)
         self.variable = _declare_variable(self.name, is_table=self.is_table)
         self.has_references = bool(layout.precision.referenced)
@@ -143,7 +143,7 @@ class Process:
         self.reference = find_reference(function, declared.owner if self.is_of_node else model)
         self.yields = find_yields(function, layout.code)
         self.tested_names: set[str] = set()
-        """Those that `at` has been given."""
+        """The names of `yield`s that `at` has been given."""
         self.initial = self._find_initial(layout.model)
         self.read, self.write = _make_accessors(self.variable.name, self.node_index, self.is_table)
 
@@ -356,7 +356,7 @@ class _Receiver(NamedTuple):
     arguments: Arguments
     label: str
     nodes: tuple[Node, ...]
-    """Those among the arguments. As for an action, all must be up."""
+    """The nodes among the arguments. As for an action, all must be up."""
 
 
 def make_handler(processes: Sequence[Process]) -> Callable[..., None]:

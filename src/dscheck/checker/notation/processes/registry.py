@@ -35,13 +35,13 @@ class Processes:
         self.places: dict[ProcessPlace, Process] = {}
         """The variable of each instance."""
         self.left_sites: set[tuple[str, ...]] = set()
-        """Those from which a step was taken; see `identify_site`."""
+        """The sites from which a step was taken; see `identify_site`."""
         self.doubts: set[Doubt] = set()
         """What steps have shown, such as a call that was never awaited, or code that is not modelled."""
         self.assumptions: set[str] = set()
         """The limits that a step has reached."""
         self.loop_attributes: dict[str, object] = {}
-        """Those that coroutines have given to their event loop."""
+        """The attributes that coroutines have set on their event loop."""
 
     def __iter__(self) -> Iterator[Process]:
         return iter(self._processes)

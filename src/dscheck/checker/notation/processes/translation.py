@@ -63,13 +63,13 @@ _CONSTANTS: Final = {
 
 class Site(NamedTuple):
     line: int
-    """That of the next statement."""
+    """The line of the next statement."""
     names: tuple[str, ...]
     """The locals in its frames."""
     helper: str | None = None
     """Within `yield from`: the one of these that has the helper."""
     pause_line: int = 0
-    """That of its `yield`; 0 at the start."""
+    """The line of the site's `yield`; 0 at the start."""
     has_handler: bool = False
     """Whether an exception that is thrown in there reaches a `try` or `with`."""
 
@@ -136,7 +136,7 @@ class _Translator:
         assigned = [name for name in list_bound_names(function.body) if name not in shared]
         kept = [name for name in self._parameters if name in assigned or not is_process]
         self._locals = list(dict.fromkeys([*kept, *assigned]))
-        """Those of the user's that a frame may have."""
+        """The user's locals that a frame may have."""
         self._liveness = Liveness(graph.blocks, may_be_thrown_into=not is_process)
         self.sites: dict[int, Site] = {}
         self._numbers: dict[Suspend, int] = {}

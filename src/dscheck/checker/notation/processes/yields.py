@@ -22,7 +22,7 @@ from dscheck.common.user_frames import nested_codes
 class Yields(NamedTuple):
     names: frozenset[str]
     waiting_names: frozenset[str]
-    """Those at which it can only take a message."""
+    """The names of the `yield`s at which the process can only take a message."""
     awaited: tuple[type[Any], ...]
     may_step: bool
     """False only if none of them can go on without a message."""

@@ -39,10 +39,10 @@ class OtherViolation:
     """A real violation, with other parameters than the given ones."""
 
     name: str
-    """That of the property, or of the method that raises."""
+    """The name of the property, or of the method that raises."""
     has_raised: bool
     parameters: Mapping[str, Any]
-    """Those that differ."""
+    """The parameters that differ from the given ones."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,7 +51,7 @@ class Inference:
     free: Mapping[str, Range] = field(default_factory=dict)
     """The parameters that the proof covers all values of."""
     sizes: tuple[str, ...] = ()
-    """Those among them that give numbers of nodes."""
+    """The `free` parameters that give numbers of nodes."""
     lemmas: tuple[str, ...] = ()
     """The source of each inferred lemma."""
     own_lemmas: tuple[str, ...] = ()

@@ -63,7 +63,7 @@ class InductionCounters:
     rules: int = 0
     """Rules that may violate an invariant."""
     checked: int = 0
-    """Those among them that were shown to preserve all invariants."""
+    """How many of the `rules` were shown to preserve all invariants."""
     queries: int = 0
 
 

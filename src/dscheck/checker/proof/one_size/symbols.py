@@ -190,7 +190,7 @@ def encode_observation(state: StateFormulas, observation: Observation, answer: i
         return state.holds(subject.number, (answer,))
     if isinstance(subject, Group):
         return _encode_group(state, subject, observation.after, answer)
-    # It is a function of one slot, with a result for each value.
+    # The subject is a view: a function of one slot, with a result for each value.
     numbers = {number for number in range(len(subject.slot.values)) if subject.result(number) == answer}
     return state.holds(subject.slot.number, numbers)
 

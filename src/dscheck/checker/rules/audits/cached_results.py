@@ -48,7 +48,7 @@ class CachedResults:
         self._seen: dict[tuple[int, int], object] = {}
         """The entries, by the ids of their key and result. Holding them keeps the ids valid."""
         self._deferred: list[tuple[Any, Any]] = []
-        """Those of them that are not watched yet."""
+        """The entries of `_seen` that are not watched yet."""
         info = cache.cache_info()
         self._misses: int = info.misses - info.currsize
         """The number of its misses when the entries were last listed."""

@@ -86,7 +86,7 @@ class Repeater:
     def __init__(
         self, system: CompiledModel, budget: Budget | None, runs: float = inf, work: Part | None = None
     ) -> None:
-        """It is over after the user's time, the number of `runs`, or its part of the allowance."""
+        """The repeater is over after the user's time, the number of `runs`, or its part of the allowance."""
         self.system, self._budget, self.runs_left, self._work = system, budget, runs, work or Part()
         self.has_left_out = False
         """Whether a limit has ended `select` before its last subject."""

@@ -26,7 +26,7 @@ class SetOrderFindings:
     """Each set has the names of methods."""
 
     dependences: list[Dependence] = field(default_factory=list)
-    """Those for which the search has tried only one order."""
+    """The dependences for which the search has tried only one order."""
     sampled: set[str] = field(default_factory=set)
     """Some runs were left out, with no sign of a use of the order, or some orders of large sets."""
     unfinished: set[str] = field(default_factory=set)

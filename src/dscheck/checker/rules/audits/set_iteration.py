@@ -74,7 +74,7 @@ class SetOrders:
         self.counts: dict[int, int] = {}
         """The number of members of each set that has several."""
         self.sites: dict[Site, None] = {}
-        """Those that have iterated over a set in one of the picked orders."""
+        """The sites that have iterated over a set in one of the picked orders."""
         self._numbers: dict[Hashable, tuple[int, object]] = {}
         """The number of each set of this run, by its id. Holding the set keeps the id valid."""
         self._run: object = None

@@ -170,7 +170,7 @@ class Surroundings:
         self._steps_compared: Counter[str] = Counter()
         self._changed: set[int] = set()
         self._overwritten: set[int] = set()
-        """Those of them that were not only filled in, as a cache is."""
+        """The objects in `_changed` that were not only filled in, as a cache is."""
         self._changed_names: defaultdict[int, set[str]] = defaultdict(set)
         self._reads: dict[frozenset[str], Site | None] = {}
         self.are_changes_audited = False

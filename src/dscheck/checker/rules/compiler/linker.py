@@ -73,7 +73,7 @@ class Counts(NamedTuple):
     """One of its trees."""
     compiled: int
     compared: int
-    """Those of the compiled ones that CPython has repeated."""
+    """How many of the compiled runs CPython has repeated."""
     inline: int
     """An estimate of the further compiled runs, which the search has made without a query."""
     fallbacks: tuple[Fallback, ...]
@@ -86,7 +86,7 @@ class Linker:
     ) -> None:
         self._system, self._run, self._results = system, run, results
         self._attributes = {id(owner): vars(owner) for owner in run.cells.writers}
-        """Those of the model and its nodes. During direct runs, they have others."""
+        """The attributes of the model and its nodes. During direct runs, they have others."""
         self._locations = Locations()
         self._methods: dict[Hashable, int] = {}
         self._predicates: dict[Hashable, Any] = {}

@@ -36,7 +36,7 @@ class Variable:
 
 
 class Scope:
-    """That of a function or, with `frame`, that of a comprehension."""
+    """The scope of a function or, with `frame`, of a comprehension."""
 
     def __init__(
         self, parent: Scope | None, names: Iterable[str], frame: Frame | None = None, *, is_lazy: bool = True

@@ -177,7 +177,7 @@ class Cells:
         self.plain_cells: dict[tuple[Any, str], int] = {}
         """By owner and name: the cells of the variables whose assignments only the engine checks."""
         self.slots: list[Slot] = []
-        """Those that the engine has been given."""
+        """The slots that the engine has been given."""
         self.split_slots: list[SplitSlot] = []
         self._cells: list[Cell] = []
         self._by_holder: dict[Place | Collection, int] = {}

@@ -66,7 +66,7 @@ class Executor:
         results, self.prepare = Results(system, policy, run), partial(prepare_call, system, policy, run)
         self.take_effects, self.finish_reading = results.take_effects, results.finish_reading
         self._error: BaseException | None = None
-        """That of the last declined run."""
+        """The exception of the last declined run."""
         self._compares_all = compile_mode == "check"
         self.linker = None
         # The steps of `mutate` must run in its wrapper.

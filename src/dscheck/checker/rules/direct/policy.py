@@ -117,7 +117,7 @@ class Method:
     """The cost of the loops over collections in those runs, which observe nothing when they are repeated."""
     direct_runs: int = 0
     compiled_runs: int = 0
-    """Those of the direct runs that CPython has not made."""
+    """How many of the direct runs CPython has not made."""
     python_calls: int = 0
     """How often the other direct runs have called the method, instead of using the engine's memo."""
     results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))

@@ -248,7 +248,7 @@ class _CachedTest:
 
     @property
     def read_slots(self) -> frozenset[int]:
-        """Those that any run has read so far."""
+        """The slots that any run has read so far."""
         return frozenset().union(*self._results)
 
     def evaluate(self, state: State) -> bool | None:

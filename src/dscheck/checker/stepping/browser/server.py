@@ -43,7 +43,7 @@ _SHUTDOWN_POLL_SECONDS: Final = 0.05
 
 
 class Server(ThreadingTCPServer):
-    """It is no `HTTPServer`, which would look up the name of its address."""
+    """The page's server. It is no `HTTPServer`, which would look up the name of its address."""
 
     allow_reuse_address = True
     daemon_threads = True

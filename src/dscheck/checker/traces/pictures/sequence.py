@@ -85,9 +85,9 @@ class _Row:
     number: int
     step: Step
     lanes: list[str]
-    """Those that have its box: usually one, but none for the set-up, and for a fault of the network."""
+    """The lanes that have the box: usually one, but none for the set-up, or for a fault of the network."""
     box: _Box
-    """It has the action, and the message that it receives."""
+    """The box has the action, and the message that it receives."""
     notes: list[tuple[str, str]]
     """(role, text) of each line to the right of the lanes."""
     callees: dict[str, _Box] = field(default_factory=dict)
@@ -119,7 +119,7 @@ class _Layout:
     rows: list[_Row]
     assignment: Lanes
     nodes: list[str]
-    """Those that are drawn."""
+    """The nodes that are drawn."""
     lanes: dict[str, float] = field(default_factory=dict)
     """The x coordinate of the middle of each lane."""
     notes_x: float = 0.0

@@ -177,7 +177,7 @@ class _Node(NamedTuple):
     invoked: int = 0
     """How many of the completed calls have begun."""
     open: tuple[CounterCall, ...] = ()
-    """Those of them that have not taken effect, in order of completion."""
+    """The calls that `invoked` counts and that have not taken effect, in order of completion."""
     used: tuple[int, ...] = ()
     """For each amount, how many updates that timed out have taken effect."""
     surplus: int = 0

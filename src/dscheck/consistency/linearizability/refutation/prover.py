@@ -49,7 +49,7 @@ _SUSPECT_PLANS: Final = 3
 
 class Proof(NamedTuple):
     window: Window
-    """It has no linearization."""
+    """A window that has no linearization."""
     stuck: int
     """The index in it of a call by whose completion that is certain."""
 

@@ -52,9 +52,9 @@ _NOTHING: Final = ""
 
 class Recognised(NamedTuple):
     history: History
-    """It has the functions of the built-in type."""
+    """The history with the functions of the built-in type."""
     rows: Rows
-    """Those of the given rows that are recognised as one of them."""
+    """The given rows that are recognised as one of those functions."""
     specification: Specification
 
 

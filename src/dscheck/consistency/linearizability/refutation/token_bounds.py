@@ -64,7 +64,7 @@ class _Bound(Specification):
 
 
 class _UpperBound(_Bound):
-    """It refutes a grant. Any call may be left out, since none raises the balance."""
+    """The bound that refutes a grant. Any call may be left out, since none raises the balance."""
 
     def step(self, state: Any, call: Call) -> Any:
         wanted, least_income, most_income = call.argument
@@ -76,7 +76,7 @@ class _UpperBound(_Bound):
 
 
 class _LowerBound(_Bound):
-    """It refutes a refusal. The bucket is full, or else has at least the state plus the income."""
+    """The bound that refutes a refusal. The bucket is full, or has at least the state plus the income."""
 
     def step(self, state: Any, call: Call) -> Any:
         if call.result is UNKNOWN:

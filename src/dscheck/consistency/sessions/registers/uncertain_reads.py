@@ -66,7 +66,7 @@ class PossibleWorlds:
 
     @cached_property
     def likely(self) -> _engine.Accesses:
-        """It is the certain world if no read is ambiguous."""
+        """The likely world, which is the certain world if no read is ambiguous."""
         return self._build_world(guess=True) if self.has_ambiguous_reads else self.certain
 
     @cached_property

@@ -38,7 +38,7 @@ class _Operation(NamedTuple):
     """The number of invocations before its completion; None if it never completes."""
     return_time: int | None
     values: tuple[Any, ...]
-    """Those of `VALUE_FIELDS`."""
+    """The values of `VALUE_FIELDS`."""
 
 
 def export_settling(history: History, lines: Lines, stored: Sequence[Alternative]) -> list[Any]:

@@ -33,7 +33,7 @@ from dscheck.histories.vocabulary import use_vocabulary
 class Draft(NamedTuple):
     source: str
     questions: Sequence[str]
-    """Those that stand in the way of a verdict come first."""
+    """The questions that stand in the way of a verdict come first."""
     obstacles: int = 0
     """The number of the questions that stand in the way of a verdict."""
 

@@ -206,7 +206,7 @@ class ServerDescription(NamedTuple):
     mode: str
     """Such as "standalone", "cluster" or "sentinel"."""
     role: str
-    """It is "replica" for a replica."""
+    """The server's role, which is "replica" for a replica."""
 
 
 def describe_server(connection: RespConnection) -> ServerDescription:

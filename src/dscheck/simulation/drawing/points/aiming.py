@@ -57,7 +57,7 @@ _START_RUN_CALLS: Final = 8
 _START_WORK: Final = 3
 """The rough cost of the start and the end of a run, as a number of episodes."""
 _LONG_FAULT: Final = 90 * SECOND
-"""It outlasts the usual leases and visibility timeouts, of 5 to 60 s."""
+"""A long fault outlasts the usual leases and visibility timeouts, of 5 to 60 s."""
 _SHORT_OUTAGE: Final = 20 * SECOND
 """Such a pause or partition outlasts a short lease, but a watchdog does not yet replace the node."""
 _SHORT_FAULT: Final = SECOND // 5
@@ -132,12 +132,12 @@ class Aiming:
         # Even a search of one run must have each fault take effect. Only a random schedule tries all.
         are_outages = all(get_fault_kind(fault) in OUTAGES for fault in settings.faults)
         self._first_episodes = max(len(by_fault), self._episodes // 2) if all(by_fault) and are_outages else 0
-        """Those of seed 0, which is short because it is run twice."""
+        """The number of episodes of seed 0, which is short because it is run twice."""
         self._first_tries = len(first_tries)
         self._is_staged = bool(settings.roles and settings.draws_load and settings.faults)
         size = max(1, min(_FIRST_STAGE_EPISODES, int(affordable))) if self._is_staged else self._episodes
         self._early_positions = self._divide_early_stages(size)
-        """Those of each aimed seed up to the end of stage 2."""
+        """The positions of each aimed seed up to the end of stage 2."""
 
     def _divide_early_stages(self, size: int) -> list[range]:
         positions = [range(self._first_episodes)] if 0 in self._digits else []

@@ -22,7 +22,7 @@ _BEYOND_NETWORK: Final = re.compile(r"^before receiving|^\w+ syncing|sending .* 
 """A fault of the network affects neither a message that has arrived, nor files, nor clients."""
 _BEFORE_REQUEST: Final = re.compile(r"before sending (?!the reply|an empty reply)")
 _POSTGRES_LOCK: Final = "`postmaster.pid`"
-"""It gets no faults. If a crash leaves it empty, PostgreSQL refuses to start, which hides all other bugs."""
+"""This file gets no faults. If a crash leaves it empty, PostgreSQL does not start, which hides other bugs."""
 _QUOTED: Final = re.compile(r"`([^`]*)`")
 
 

@@ -85,7 +85,7 @@ class Coverage:
     longest: dict[str, int] = field(default_factory=dict)
     """The longest duration of each kind of outage that struck."""
     depth: int = 0
-    """That of the longest chain."""
+    """The depth of the longest chain."""
 
     @classmethod
     def of(cls, run: Run) -> Coverage:

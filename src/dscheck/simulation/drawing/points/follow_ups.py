@@ -54,7 +54,7 @@ class Room(NamedTuple):
 class Choice:
     start_aims: Sequence[Aim]
     followers: dict[Aim, list[Aim]] = field(default_factory=dict)
-    """Those of each carrier."""
+    """The aims that follow each of `Room.carriers`."""
     chains: list[DeepChain] = field(default_factory=list)
 
 

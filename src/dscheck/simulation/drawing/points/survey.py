@@ -52,13 +52,13 @@ class Point(NamedTuple):
 
 class Survey(NamedTuple):
     points: Sequence[Point]
-    """Those of the first start are in the order of time."""
+    """The points of the first start are in the order of time."""
     idle_rate: float
     """The events of all nodes in a second without calls, as a measure of what a long fault costs."""
     normal_kinds: frozenset[tuple[str, str]] = frozenset()
     """The role and the kind of each event of normal operation."""
     start_kinds: frozenset[tuple[str, str]] = frozenset()
-    """Those of the events before that."""
+    """The role and the kind of each event before normal operation."""
     call_share: float = 1.0
     """A factor for the number of calls in a run. It is below 1 if an application's calls are expensive."""
 

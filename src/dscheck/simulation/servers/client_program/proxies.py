@@ -118,7 +118,7 @@ class Peer(ABC):
 
     def __init__(self, root: object) -> None:
         self._objects = {0: root}
-        """Those of which the other process has proxies, by their handles."""
+        """The objects of which the other process has proxies, by their handles."""
         self._handles, self._numbers = {id(root): 0}, count(1)
         self._proxies: dict[int, Proxy] = {0: Proxy(self, 0)}
         self._errors: dict[int, BaseException] = {}

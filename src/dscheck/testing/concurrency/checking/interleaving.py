@@ -26,7 +26,7 @@ from dscheck.testing.scheduling.executed_lines import ExecutedLine
 
 INTERPRETER: Final = f"CPython {sys.version_info.major}.{sys.version_info.minor}"
 SWITCH_NOTE: Final = f"* With the GIL, {INTERPRETER} does not switch threads here; a free-threaded build can."
-"""It explains the mark `(resumed*)`."""
+"""This note explains the mark `(resumed*)`."""
 
 _SHORT_LINES: Final = 18
 _MAX_LINES_PER_SLICE: Final = 10

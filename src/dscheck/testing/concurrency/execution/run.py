@@ -92,7 +92,7 @@ class ProgramRun:
         self.perturbation = Perturbation()
         timer_limit = subject.timer_limit
         if timer_limit != TIMER_LIMIT:
-            # It was raised for calls that sleep often, and each client may be in such a call.
+            # The limit was raised for calls that sleep often, and each client may be in such a call.
             timer_limit *= max(len(program), 1)
         clock = VirtualClock(timer_limit)
         self.scheduler = ThreadScheduler(subject.scope, clock, self._describe_state, subject.work.run_limit)

@@ -40,7 +40,7 @@ class SerialCalls[Order]:
 
     def __init__(self, is_ignored: Callable[[str], bool]) -> None:
         self.names: set[str] = set()
-        """Those whose calls were compared."""
+        """The names whose calls were compared."""
         self.excused: set[str] = set()
         """The harmless names that some run has called more often than any serial order."""
         self._is_ignored = is_ignored

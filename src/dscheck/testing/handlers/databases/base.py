@@ -68,29 +68,30 @@ class Trait(Enum):
     """Something that a step has done, and that makes a simplification of its store matter."""
 
     HELD_REPLY = auto()
-    """It was blocked, and its client did not get the replies to earlier requests meanwhile."""
+    """The step was blocked, and its client did not get the replies to earlier requests meanwhile."""
     SEVERAL_STATEMENTS = auto()
-    """It ran several statements, with no steps between them."""
+    """The step ran several statements, with no steps between them."""
     OWN_COMMIT = auto()
-    """It wrote and committed."""
+    """The step wrote and committed."""
     SEVERAL_LOCKS = auto()
-    """It locked several rows or tables."""
+    """The step locked several rows or tables."""
     DEADLOCK = auto()
-    """The relay chose it as the victim of a deadlock."""
+    """The relay chose the step as the victim of a deadlock."""
     DEADLINE = auto()
-    """It set a time to live, or waited with a short timeout."""
+    """The step set a time to live, or waited with a short timeout."""
     UNSEEN_TIMEOUT = auto()
-    """It was blocked, and may have had a timeout that the relay does not know."""
+    """The step was blocked, and may have had a timeout that the relay does not know."""
     IDLE_CONNECTION = auto()
-    """Its connection was later idle for longer than the server allows."""
+    """The step's connection was later idle for longer than the server allows."""
     STOPPED_CLOCK = auto()
-    """It read the server's clock in a run that skipped time, and could not be repeated with real sleeps."""
+    """The step read the server's clock in a run that skipped time, and could not be repeated with real
+    sleeps."""
     CLOCK_IN_ROUTINE = auto()
-    """It called a routine that reads the server's clock."""
+    """The step called a routine that reads the server's clock."""
     NO_BUSY_TIMEOUT = auto()
-    """It would have failed at once on a locked file of SQLite."""
+    """The step would have failed at once on a locked file of SQLite."""
     EXPIRY_EVENTS = auto()
-    """It subscribed to the events of keys, and time was skipped."""
+    """The step subscribed to the events of keys, and time was skipped."""
     UNKNOWN_TIMER = auto()
     """Time was skipped, and a timer that dscheck does not know may have run. The note is its name."""
 

@@ -59,7 +59,7 @@ class FootprintLog:
         self.has_begun = False
         """Whether footprints have been enabled in this run. The test's body may then observe the order."""
         self.unknown_functions: set[str] = set()
-        """Those that clients have used since then, and that may not be harmless.
+        """The functions that clients have used since `has_begun`, and that may not be harmless.
 
         An unknown footprint is not enough for them. They may show the order of two other requests that do not
         conflict, as the ids of transactions do.

@@ -34,7 +34,7 @@ _POLL_SECONDS: Final = 0.01
 """Outside of a test, blocked requests are polled at this interval."""
 
 type SessionFactory = Callable[[socket.socket], Session]
-"""It gets the client's socket, only to identify the client."""
+"""A factory gets the client's socket, only to identify the client."""
 
 
 class Controller(Protocol):

@@ -31,7 +31,7 @@ class Request(ABC):
     result: str = ""
     """Its rows, count or error, for the report. It is read once `poll` has returned True."""
     footprint: Footprint = UNKNOWN
-    """It is read with the result."""
+    """What the request has touched. It is read with `result`."""
     timeout: float | None = None
     """The seconds for which it may be blocked. It is read once `poll` has returned False."""
     traits: frozenset[Trait] = frozenset()

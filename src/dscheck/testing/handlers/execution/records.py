@@ -106,7 +106,7 @@ class RunRecord:
     """The part of that time which has not passed for some database."""
     assumptions: set[str] = field(default_factory=set)
     inputs: list[CallInputs] = field(default_factory=list)
-    """Those of each call of a handler."""
+    """The inputs of each call of a handler."""
     other_servers: set[str] = field(default_factory=set)
     """The addresses and SQLite files of the handlers' requests that were not scheduled."""
     unsure_files: set[str] = field(default_factory=set)

@@ -87,11 +87,11 @@ class RequestScheduler(ThreadScheduler, StepScheduler):
         self._faults, self._stores = faults, stores
         self._at_step: set[ScheduledThread] = set()
         self._at_reply: set[ScheduledThread] = set()
-        """Those of `_at_step` whose request has ended."""
+        """The threads in `_at_step` whose request has ended."""
         self._yielding: set[ScheduledThread] = set()
         """The threads that sleep before their request, because they seem to poll."""
         self._options: Sequence[ScheduledThread] = ()
-        """Those of the last `_list_runnable`. There are none for a thread that follows the last choice."""
+        """The options of the last `_list_runnable`; none for a thread that follows the last choice."""
         self._polling = PollingDetector(patience)
         self._sent_from: dict[int, tuple[str, Hashable]] = {}
         """By the port of a client, the location and the call sites of its last message."""

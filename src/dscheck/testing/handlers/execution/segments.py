@@ -26,7 +26,7 @@ Pending = Mapping[Actor, Set[object]]
 
 @dataclass(eq=False)
 class RequestFootprint:
-    """It is known only when the request ends, which may be several segments after its start."""
+    """The footprint of a request. It is known only at its end, which may be several segments later."""
 
     footprint: Footprint = UNKNOWN
 
@@ -34,7 +34,7 @@ class RequestFootprint:
 @dataclass(eq=False)
 class Segment:
     options: Sequence[Actor]
-    """Those of the scheduler at its start. A sleep or a timeout that may end is SLEEPER or EVENT."""
+    """The scheduler's options at the start. A sleep or a timeout that may end is SLEEPER or EVENT."""
     choice: int
     """The number of earlier choices in the run. If it has several options, this is the index of its own."""
     actor: Actor

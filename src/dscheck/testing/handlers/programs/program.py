@@ -51,7 +51,7 @@ class ProgramFailed(Exception):  # noqa: N818 - it names a finding
 
 
 class Program:
-    """It can be started again after `stop`.
+    """A user's program, which can be started again after `stop`.
 
     Args:
         env: Further environment variables.

@@ -44,7 +44,7 @@ class Tasks(Nested):
         self.main = Task(0, main)
         self.is_whole_process = is_whole_process
         self.tasks: tuple[Task, ...] = (self.main,)
-        """Those that are not done, the oldest first."""
+        """The tasks that are not done, the oldest first."""
         self.timers: tuple[Timer, ...] = ()
         self.generators: tuple[Any, ...] = ()
         """The asynchronous generators that would run some code if they were closed."""

@@ -114,7 +114,7 @@ def _make_cancellation(message: object) -> CancelledError:
 
 
 class Watcher(Future):
-    """It is done once one of some futures is. asyncio takes a callback for that, so it always pauses."""
+    """A future that is done once one of `children` is. asyncio uses a callback, so this always pauses."""
 
     def __init__(self, children: Sequence[Future]) -> None:
         super().__init__()
@@ -260,7 +260,7 @@ class Task(Future):
         self.must_cancel = False
         """Whether its next turn begins with a CancelledError."""
         self._message: object = None
-        """That of this error."""
+        """The message of the CancelledError that `must_cancel` announces."""
         self._last_error: CancelledError | None = None
         """The one that has ended it, unless that was like a new one. Only the first reader gets it."""
         self._cancellations = 0

@@ -114,7 +114,7 @@ _FOR_TIMEOUTS: Final = {
 
 class _Loop(ComparedByIdentity):
     slow_callback_duration = 0.1
-    """It affects only asyncio's log."""
+    """This setting affects only asyncio's log."""
 
     def __repr__(self) -> str:
         return "loop"

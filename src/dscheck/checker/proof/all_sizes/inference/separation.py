@@ -31,7 +31,7 @@ _VISITS_PER_WORK: Final = 500
 
 class Literal(NamedTuple):
     positions: tuple[int, ...]
-    """Those of the atom's objects in the signature."""
+    """The positions of the atom's objects in the signature."""
     atom: Atom
     is_true: bool
 

@@ -78,7 +78,7 @@ class Units:
     def __init__(self, system: TransitionSystem, terms: Iterable[Term]) -> None:
         self._sets: UnionFind[Hashable] = UnionFind()
         self.constants: dict[int, None] = {0: None}
-        """Those that integers are compared with."""
+        """The constants that integers are compared with."""
         self.templates: dict[Template, None] = {}
         for term in terms:
             self._relate_members(term)

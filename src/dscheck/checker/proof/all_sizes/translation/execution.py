@@ -87,7 +87,7 @@ class Access(NamedTuple):
     mode: Mode
     root: Hashable
     selector: tuple[Value, ...] = ()
-    """It may end with a member of a set."""
+    """The selector may end with a member of a set."""
     value: Value = None
     """What was assigned."""
 

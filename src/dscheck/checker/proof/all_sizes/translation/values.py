@@ -106,7 +106,7 @@ class Collection:
     ) -> None:
         self.cls = cls
         self.parts = [part for part in parts if part.condition is not FALSE]
-        """Those of a set may overlap."""
+        """The parts of a set may overlap."""
         self.is_ordered = is_ordered
         """Whether a sequence has the order of its parts, and within a part that of its variables' values."""
         self.may_repeat = may_repeat

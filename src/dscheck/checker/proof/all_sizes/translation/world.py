@@ -74,7 +74,7 @@ class StateVariable:
     is_counter: bool = False
     """Whether it is a counter, or a table of counters."""
     keys: Collection | None = None
-    """Those of a table."""
+    """The keys, if the variable is a table."""
     universe: Collection | None = None
     """The only values that it may have as members, if it is a set or a table of sets."""
     process: Process | None = None

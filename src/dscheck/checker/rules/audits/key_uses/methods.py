@@ -96,7 +96,7 @@ class SetOrderUses(NamedTuple):
     free: set[str]
     """The methods that neither observe the order of a set, nor copy it to a dict."""
     located: set[str]
-    """Those with a line that may do so. The others could not be interpreted, or call unknown code."""
+    """The methods with a line that may do either. Others could not be interpreted, or call unknown code."""
 
 
 def find_set_order_uses(system: CompiledModel, names: Collection[str]) -> SetOrderUses:

@@ -90,7 +90,7 @@ class Details:
     deletions: list[int] = field(default_factory=list)
     """The calls of `expire` that delete their key, because its time is 0."""
     unsure_deletions: list[int] = field(default_factory=list)
-    """Those of them that may instead keep it forever."""
+    """The `deletions` that may instead keep their key forever."""
     options: dict[str, Any] = field(default_factory=dict)
     """The options of the data type, which go into `History.hints`."""
 

@@ -54,7 +54,7 @@ _FUNCTIONS: Final = """
     connection_id current_user database found_rows last_insert_id row_count schema user version
     lastval nextval setval
 """
-"""Those of the last line name their sequence."""
+"""The functions of the last line name their sequence."""
 _KNOWN: Final = CONFLICTING.union(_SYNTAX.split(), _FUNCTIONS.split())
 _CALL: Final = re.compile(r"(?<![\w$])([a-z_][\w$]*+)\s*+\(")
 

@@ -72,7 +72,7 @@ class Server:
                 "performance_schema.*, and ALL WITH GRANT OPTION on `dscheck%`.*"
             ) from None
         self.owner = Connection(system, cleanup.enter_context(closing(self._connect_owner())))
-        """It has the clients' account."""
+        """A connection with the clients' account."""
         self.routines = Routines(self.owner.run)
         self.collations = dict(
             self.admin.run("SELECT id, collation_name FROM information_schema.collations WHERE id < 256")

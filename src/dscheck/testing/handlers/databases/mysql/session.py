@@ -103,7 +103,7 @@ class MysqlSession(Session):
         self._login = Login(server.version, password)
         self._output = bytearray(self._client.frame(self._login.greet(self.id)))
         self._login_replies: list[bytes] = []
-        """Those to a change of the user, which the client gets once its session is reset."""
+        """The replies to a change of the user, which the client gets once its session is reset."""
         self._unsent: deque[str] = deque()
         """The remaining statements of a query."""
         self._file: list[bytes] | None = None
@@ -319,7 +319,7 @@ class MysqlSession(Session):
         self._prepared: dict[int, Prepared] = {}
         self._temporary_tables: set[str] = set()
         self._time_variables: set[str] = set()
-        """Those that the client has set."""
+        """The variables about time, such as timeouts, that the client has set."""
 
     def _log_in(self, payload: bytes) -> Request | None:
         """Return the request that resets the session, if this completes a change of the user."""

@@ -48,7 +48,7 @@ class Backend:
     def __init__(self, connection: socket.socket, pid: int, settings: Mapping[str, str]) -> None:
         self.pid = pid
         self.settings = settings
-        """Those that the server has reported at the login."""
+        """The settings that the server has reported at the login."""
         self.is_reusable = True
         self.has_timeouts = False
         """Whether `lock_timeout`, `statement_timeout` or `transaction_timeout` may be set."""
@@ -60,9 +60,9 @@ class Backend:
         self.is_copying = False
         """Whether the server waits for the data of a `COPY`."""
         self.status = b"I"
-        """That of the last ReadyForQuery: Idle, in a Transaction, or after an Error in one."""
+        """The status of the last ReadyForQuery: Idle, in a Transaction, or after an Error in one."""
         self.replies: list[Message] = []
-        """Those to the last batch, without ReadyForQuery."""
+        """The replies to the last batch, without ReadyForQuery."""
         self.error: Message | None = None
         self.announcements: list[Message] = []
         """Notifications and changed settings, which the client must get even after a hidden statement."""

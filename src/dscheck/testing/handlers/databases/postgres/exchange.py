@@ -67,7 +67,7 @@ class Exchange(Request):
         self.before: Callable[[], None] | None = None
         """Runs hidden statements when the request's turn has come."""
         self.find_footprint: Callable[[Exchange], Footprint] | None = None
-        """It is called if the request has succeeded in a single step."""
+        """This function is called if the request has succeeded in a single step."""
         self.get_transaction_age: Callable[[], float] = lambda: 0.0
         self.suspends_timeouts = self.may_write = False
         self.is_canceled = False

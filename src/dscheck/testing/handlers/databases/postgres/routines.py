@@ -43,7 +43,7 @@ _PAUSE: Final = " ".join(
     END; END IF;
     """.split()
 )
-"""It has no `PERFORM`, which would change `FOUND`, and no line of its own."""
+"""A pause has no `PERFORM`, which would change `FOUND`, and no line of its own."""
 _DEFINITION: Final = r"^create( or replace)? (function|procedure)\b"
 _HAS_NO_PAUSES: Final = r"\b(immutable|stable|parallel safe)\b|\blanguage (?!plpgsql\b|[?_])"
 _BODY: Final = re.compile(r"(?P<tag>\$\w*\$)(?P<raw>.*?)(?P=tag)|'(?P<quoted>(?:[^']|'')*+)'", re.DOTALL)

@@ -56,7 +56,7 @@ _SELECT_TIMEOUTS: Final = """
     SELECT name FROM pg_settings WHERE name LIKE '%timeout%'
     AND context IN ('user', 'superuser', 'backend')"""
 _STATEMENT_TIMEOUTS: Final = ("statement_timeout", "lock_timeout", "transaction_timeout")
-"""Those that can end a statement."""
+"""The timeouts that can end a statement."""
 _KNOWN_TIMEOUTS: Final = frozenset(
     {*_STATEMENT_TIMEOUTS, "idle_in_transaction_session_timeout", "idle_session_timeout", "deadlock_timeout"}
     | {"tcp_user_timeout", "wal_receiver_timeout", "wal_sender_timeout"}
@@ -74,7 +74,7 @@ class Server:
         self.is_private = not system.schema_name
         self.database = f"dscheck_{token_hex(6)}"
         self.password = create_password()
-        """That of the relay."""
+        """The password of the relay."""
         self.has_new_defaults = False
         """Whether a client may have changed the settings of new sessions since the data was saved."""
         self.active: dict[Backend, Mapping[str, str]] = {}

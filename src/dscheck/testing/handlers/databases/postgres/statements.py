@@ -19,18 +19,18 @@ class Kind(Enum):
     SAVEPOINT = auto()
     SETTING = auto()
     LOCAL = auto()
-    """It depends on no data, or is a driver's lookup of types."""
+    """The statement depends on no data, or is a driver's lookup of types."""
     CONSTANT = auto()
     """A query that depends on no data, but takes the transaction's snapshot."""
     CLEANUP = auto()
-    """It releases all advisory locks or subscriptions, as pools do."""
+    """The statement releases all advisory locks or subscriptions, as pools do."""
     QUERY = auto()
     WRITE = auto()
     LOCK = auto()
     CALL = auto()
     DEFINITION = auto()
     OTHER = auto()
-    """It may behave differently in a transaction block, as `VACUUM` does."""
+    """The statement may behave differently in a transaction block, as `VACUUM` does."""
 
 
 _CONSTANT_WORDS: Final = (

@@ -35,9 +35,9 @@ class Kind(Enum):
     """A write that returns rows."""
     BEGIN_EXCLUSIVE = auto()
     END = auto()
-    """It may end a transaction."""
+    """The statement may end a transaction."""
     LOCAL = auto()
-    """It neither reads nor changes data, and keeps no lock."""
+    """The statement neither reads nor changes data, and keeps no lock."""
     JOURNAL_MODE = auto()
     BUSY_TIMEOUT = auto()
     WAL_CHECKPOINT = auto()
