@@ -36,6 +36,8 @@ _OTHER_SIZE_STATES: Final = 1_000_000
 
 
 class AutomaticPhases:
+    """The searches and the inferences of one proof. The caller decides their order."""
+
     def __init__(
         self, model: Model, request: ProofRequest, fixed: Collection[str], on_work: Callable[[], None]
     ) -> None:

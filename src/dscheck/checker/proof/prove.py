@@ -159,6 +159,8 @@ def prove(
 
 
 class _Prover:
+    """One call of `prove`: runs its phases in order, and builds the result."""
+
     def __init__(
         self,
         model: Model,

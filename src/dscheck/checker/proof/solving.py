@@ -33,6 +33,8 @@ class Context(z3.Context):  # type: ignore[misc]
 
 
 class Solver:
+    """A stack of assertions in Z3, whose queries stop at the limits of the `Budget`."""
+
     def __init__(self, budget: Budget) -> None:
         self.context: Any = Context()
         self._budget = budget

@@ -75,6 +75,8 @@ _FIRST_SHARE: Final = 0.2
 
 
 class Attempt:
+    """A translation of the model with some free parameters, and the search for lemmas about it."""
+
     def __init__(self, model: Model, properties: Sequence[str], free: Sequence[str], work: Work) -> None:
         """Translate the model. Raises Unsupported."""
         self._model, self._properties, self._work = model, properties, work

@@ -52,6 +52,8 @@ def infer_proof(
 
 
 class _Strategy:
+    """Runs attempts with different free parameters, until one is a proof or none is left."""
+
     def __init__(self, model: Model, properties: Sequence[str], work: Work) -> None:
         self._model, self._properties, self._work = model, properties, work
         self._attempts: dict[frozenset[str], Attempt | None] = {}

@@ -66,6 +66,8 @@ class _Branch:
 
 
 class KnownFootprints:
+    """The cases that are known for each instance. A state that none covers is run, and adds one."""
+
     def __init__(self, system: System) -> None:
         self.system = system
         self._roots: dict[int, _Branch | Case] = {}

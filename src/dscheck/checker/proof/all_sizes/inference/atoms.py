@@ -121,6 +121,8 @@ def _is_frame(value: Value) -> bool:
 
 
 class Grammar:
+    """Lists the atoms that a lemma may have, for each signature and tier."""
+
     def __init__(self, system: TransitionSystem, properties: Iterable[Term]) -> None:
         self.system = system
         self.objects = Objects(system)

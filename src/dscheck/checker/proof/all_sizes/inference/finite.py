@@ -1,4 +1,16 @@
-"""Finds counterexamples to induction in one small instance, where all quantifiers are expanded."""
+"""Finds counterexamples to induction in one small instance, where all quantifiers are expanded.
+
+Terms:
+
+    failure       the condition under which a step breaks an invariant
+    cell          the value of one symbol for one combination of arguments, such as `term(node)` of one node
+    don't-care    a cell that got random values, and with each of them the failure still held
+    variant       the state of a counterexample, with random values in its don't-care cells
+    unsat core    some of the assumed invariants, which together exclude the failure in this instance
+
+Z3 gives every cell a value, although few of them matter. The variants show which do, so that a lemma can be
+about those.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +51,8 @@ if TYPE_CHECKING:
 _SECONDS_PER_QUERY: Final = 5
 _VARIANTS: Final = 32
 _CELLS_PER_WORK: Final = 300
+_WORK_PER_ROOT: Final = 200
+"""The cost of one variable of a successor. A variable of nodes counts once for each node."""
 
 
 class TooHard(Exception):  # noqa: N818 - an outcome of the proof, not an error
@@ -46,14 +60,24 @@ class TooHard(Exception):  # noqa: N818 - an outcome of the proof, not an error
 
 
 @dataclass(frozen=True)
+class UnsatCore:
+    """The answer that there is no counterexample."""
+
+    invariants: Sequence[Invariant] = ()
+    """The assumed invariants that Z3 has needed to show that."""
+
+
+@dataclass(frozen=True)
 class Counterexample:
+    """A state that satisfies the assumed invariants, and a step from it that breaks an invariant."""
+
     system: TransitionSystem
     step: Step
     failure: Term
     """The condition under which the step breaks an invariant."""
     state: Tables
     positions: Mapping[Term, int]
-    """Those of the values of the step's choices, and of the variables of `failure`."""
+    """For each choice of the step and each variable of `failure`: the position of its value in its sort."""
     signatures: Mapping[str, Signature]
 
     @property
@@ -63,7 +87,7 @@ class Counterexample:
     def find_successor(self) -> Tables:
         system = self.system
         after = read_state(system.shapes, self.step.store, self.state, self.positions)
-        system.program.work.spend(200 * len(after))
+        system.program.work.spend(_WORK_PER_ROOT * len(after))
         return tabulate(system, [after], count_nodes(system, self.parameters), self.parameters)
 
     def list_variants(self, random: np.random.Generator) -> Tables:
@@ -74,42 +98,47 @@ class Counterexample:
             for one, at in self.positions.items()
         }
         failure = substitute(self.failure, exact)
-        noise, is_loose, symbols = dict[str, Array](), dict[str, Array](), dict[str, Array]()
+        random_values: dict[str, Array] = {}
+        is_dont_care: dict[str, Array] = {}
+        symbols: dict[str, Array] = {}
 
         def update(name: str) -> None:
-            symbols[name] = np.where(is_loose[name], noise[name], state.symbols[name])
+            symbols[name] = np.where(is_dont_care[name], random_values[name], state.symbols[name])
 
         for name, table in state.symbols.items():
-            noise[name] = random.choice(
+            random_values[name] = random.choice(
                 state.list_values(self.signatures[name].result), [_VARIANTS, *table.shape[1:]]
             )
-            noise[name][0] = table[0]
-            is_loose[name] = np.full(table.shape, name not in failure.symbols and name not in parameters)
+            random_values[name][0] = table[0]
+            is_dont_care[name] = np.full(table.shape, name not in failure.symbols and name not in parameters)
             update(name)
 
-        def set_loose(cells: Sequence[tuple[str, int]], value: bool) -> None:
+        def set_dont_care(cells: Sequence[tuple[str, int]], value: bool) -> None:
             for name, cell in cells:
-                is_loose[name].flat[cell] = value
+                is_dont_care[name].flat[cell] = value
             for name in {name for name, _ in cells}:
                 update(name)
 
-        def loosen(cells: Sequence[tuple[str, int]]) -> None:
-            set_loose(cells, True)
+        def generalize(cells: Sequence[tuple[str, int]]) -> None:
+            """Make all these cells don't-cares if every variant still fails, or else try each half."""
+            set_dont_care(cells, True)
             variants = Tables(symbols, _VARIANTS, state.sizes, state.ints)
             is_failing = variants.evaluate(failure).all()
             self.system.program.work.spend(variants.cells / _CELLS_PER_WORK)
             if not is_failing:
-                set_loose(cells, False)
+                set_dont_care(cells, False)
                 if len(cells) > 1:
-                    loosen(cells[: len(cells) // 2])
-                    loosen(cells[len(cells) // 2 :])
+                    generalize(cells[: len(cells) // 2])
+                    generalize(cells[len(cells) // 2 :])
 
         names = [name for name in state.symbols if name in failure.symbols and name not in parameters]
-        loosen([(name, cell) for name in names for cell in range(is_loose[name].size)])
+        generalize([(name, cell) for name in names for cell in range(is_dont_care[name].size)])
         return Tables(symbols, _VARIANTS, state.sizes, state.ints)
 
 
 class FiniteInstance:
+    """The transition system at one size, in a solver that keeps the invariants between queries."""
+
     def __init__(self, system: TransitionSystem, size: Mapping[str, int], entries: int, ints: range) -> None:
         """`size` has the values of the size parameters. Each set of records has at most `entries` members."""
         self._system, self._ints = system, ints
@@ -137,10 +166,10 @@ class FiniteInstance:
     def _send(self, *commands: str) -> list[list[list[str]]]:
         return self._solver.send([*self._script.take_lines(), *commands])
 
-    def check(
+    def find_counterexample(
         self, step: Step, failure: Term, assumed: Sequence[Invariant]
-    ) -> list[Invariant] | Counterexample:
-        """Return a state that satisfies the failure and the invariants, or else some that exclude it."""
+    ) -> Counterexample | UnsatCore:
+        """Look for a state that satisfies the failure and the `assumed` invariants. Raises TooHard."""
         script = self._script
         self._system.program.work.spend()
         for invariant in assumed:
@@ -163,7 +192,7 @@ class FiniteInstance:
             raise TooHard
         if not is_satisfiable:
             [core] = self._solver.send(["(get-unsat-core)", "(pop)"])
-            return [one for one in assumed if self._labels[one] in core]
+            return UnsatCore([one for one in assumed if self._labels[one] in core])
         cells = [
             format_call(name, arguments)
             for name, signature in script.symbols.items()

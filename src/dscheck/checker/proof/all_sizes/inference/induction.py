@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from dscheck.checker.proof.all_sizes.inference.certificate import discharge
-from dscheck.checker.proof.all_sizes.inference.finite import Counterexample, FiniteInstance
+from dscheck.checker.proof.all_sizes.inference.finite import Counterexample, FiniteInstance, UnsatCore
 from dscheck.checker.proof.all_sizes.inference.lemmas import Invariant, translate_cube
 from dscheck.checker.proof.all_sizes.inference.separation import Sample, Separator
 from dscheck.checker.proof.all_sizes.logic.solver import TextSolver
@@ -63,6 +63,8 @@ class _Progress:
 
 
 class Induction:
+    """A pool of invariants, which starts with the goals and the hints, and changes with each CTI."""
+
     def __init__(
         self,
         system: TransitionSystem,
@@ -125,16 +127,16 @@ class Induction:
         stop = max([self._ints.stop, *(value + 2 for value in size.values())])
         return FiniteInstance(self._system, size, entries, range(self._ints.start - level.negatives, stop))
 
-    def _check(
+    def _find_counterexample(
         self, obligation: Obligation, level: int, pool: Sequence[Invariant]
-    ) -> list[Invariant] | Counterexample:
+    ) -> Counterexample | UnsatCore:
         invariant, step = obligation
         if level not in self._instances:
             self._instances[level] = self._make_instance(_LEVELS[level])
         instance, failure = self._instances[level], invariant.find_failure(self._system, step)
         if instance is None or failure is FALSE:
-            return []
-        return instance.check(step, failure, () if step is self._system.initial else pool)
+            return UnsatCore()
+        return instance.find_counterexample(step, failure, () if step is self._system.initial else pool)
 
     # -- in small instances
 
@@ -154,12 +156,12 @@ class Induction:
                 progress = self._get_progress(invariant, step)
                 if progress.levels != first[0][-1]:
                     continue
-                result = self._check(Obligation(invariant, step), progress.levels, self._pool)
+                result = self._find_counterexample(Obligation(invariant, step), progress.levels, self._pool)
                 if isinstance(result, Counterexample):
                     self._refine(invariant, result)
                     break
                 progress.levels += 1
-                progress.support = list(dict.fromkeys([*result, *progress.support]))
+                progress.support = list(dict.fromkeys([*result.invariants, *progress.support]))
 
     def _refine(self, invariant: Invariant, cti: Counterexample) -> None:
         if invariant in self._goals:
@@ -196,9 +198,10 @@ class Induction:
             users = [Obligation(one, step) for one in rest for step in self._steps]
             supports = {}
             for obligation in (one for one in users if candidate in self._get_progress(*one).support):
-                if isinstance(result := self._check(obligation, levels - 1, rest), Counterexample):
+                result = self._find_counterexample(obligation, levels - 1, rest)
+                if isinstance(result, Counterexample):
                     break
-                supports[obligation] = result
+                supports[obligation] = list(result.invariants)
             else:
                 for obligation, support in supports.items():
                     self._progress[obligation] = _Progress(levels, support)

@@ -97,6 +97,8 @@ class ObjectKind:
 
 
 class Objects:
+    """The kinds of objects of one model: its nodes, values of domains, messages and members of sets."""
+
     def __init__(self, system: TransitionSystem) -> None:
         self._system, self._world = system, system.world
         self.names: dict[str, Any] = {"at": at, FRAME: read_frame}

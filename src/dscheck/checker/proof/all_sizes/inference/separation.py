@@ -97,6 +97,8 @@ def _list_unique(rows: Array) -> Array:
 
 
 class Separator:
+    """Finds a cube that is true in a CTI, and in none of the states that it knows as reachable."""
+
     def __init__(self, grammar: Grammar, tier: int, samples: Sequence[Sample], work: Work) -> None:
         self._grammar, self._tier, self._work = grammar, tier, work
         self._large_samples, self._samples = list(samples), list(samples)

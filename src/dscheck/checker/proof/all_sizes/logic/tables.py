@@ -37,6 +37,8 @@ class TooLarge(Exception):  # noqa: N818 - an outcome of the proof, not an error
 
 
 class Tables:
+    """`count` states of one size, as a table of values for each symbol."""
+
     def __init__(self, symbols: dict[str, Array], count: int, sizes: Mapping[Sort, int], ints: range) -> None:
         self.symbols = symbols
         """For each symbol, an array with an axis for the states, and one for each argument.

@@ -38,6 +38,8 @@ class Violated(Exception):  # noqa: N818 - an outcome of the proof, not an error
 
 
 class Sampler:
+    """Finds reachable states of one instance of the model, and converts them to `Tables`."""
+
     def __init__(
         self, system: TransitionSystem, model: Model, properties: Sequence[str], seed: float = 0
     ) -> None:

@@ -138,6 +138,8 @@ Change = Callable[[Value, Scope], Value]
 
 
 class Execution:
+    """The store, the current path, the guard and the log of accesses of one symbolic run."""
+
     def __init__(self, store: Mapping[Hashable, Value], *, is_step: bool) -> None:
         self.store = dict(store)
         """The value of each root. For a variable of nodes, it is in terms of the variable's `owner`."""

@@ -96,6 +96,8 @@ _BUILTINS: Final[dict[Any, Callable[..., Value]]] = (
 
 
 class Interpreter(Evaluator):
+    """One symbolic run of a step or a property, from the state in `store`."""
+
     def __init__(self, program: Program, store: Mapping[Hashable, Value], *, is_step: bool) -> None:
         super().__init__(program, store, is_step=is_step)
         self._callers: list[Frame] = []

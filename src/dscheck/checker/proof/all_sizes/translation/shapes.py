@@ -73,6 +73,8 @@ def list_field_names(kind: RecordKind) -> Sequence[str | int]:
 
 
 class Shape:
+    """The inferred type of one place. It grows with each kind of value that it absorbs."""
+
     def __init__(self, name: str, *, allows_mutable: bool = True, depth: int = 0) -> None:
         """Only a reference can change a container, and none leads into a record or a set."""
         self.name, self._allows_mutable, self._depth = name, allows_mutable, depth

@@ -97,6 +97,8 @@ def name_parameter(name: str) -> str:
 
 
 class TransitionSystem:
+    """A model in first-order logic. Its `free` parameters are symbols, and the others keep their values."""
+
     def __init__(self, model: Model, free: Names[str], work: Work) -> None:
         """Raises Unsupported."""
         self.model, self.free, self.world = model, tuple(free), World(model)

@@ -88,6 +88,8 @@ class Channel(NamedTuple):
 
 
 class World:
+    """The groups of nodes, the domains and the variables of one model, as symbolic values."""
+
     def __init__(self, model: Model) -> None:
         self.model = model
         self.groups: list[Nodes] = []
