@@ -95,17 +95,18 @@ def _find_too_low(history: History, reads: _Amounts, transfers: _Amounts) -> tup
     credits = transfers.select((transfers.amounts > 0) & (returned[transfers.rows] != NEVER))
     debits = transfers.select(transfers.amounts < 0)
     begins, ends = invoked[reads.rows], returned[reads.rows]
-    as_first = reads.amounts - credits.sum_before(invoked, ends) - debits.sum_before(returned, begins)
-    as_second = reads.amounts - credits.sum_before(returned, begins) - debits.sum_before(invoked, ends)
+    # A base is a balance without the transfers. A later read's greatest must reach an earlier read's least.
+    least_base = reads.amounts - credits.sum_before(invoked, ends) - debits.sum_before(returned, begins)
+    greatest_base = reads.amounts - credits.sum_before(returned, begins) - debits.sum_before(invoked, ends)
     by_end = np.argsort(ends)
     earlier_counts = np.searchsorted(ends[by_end], begins)
-    highest = np.maximum.accumulate(as_first[by_end])
-    too_low = np.flatnonzero((earlier_counts > 0) & (as_second < highest[earlier_counts - 1]))
+    highest = np.maximum.accumulate(least_base[by_end])
+    too_low = np.flatnonzero((earlier_counts > 0) & (greatest_base < highest[earlier_counts - 1]))
     if not len(too_low):
         return None
     second = int(too_low[ends[too_low].argmin()])
     earlier = by_end[: earlier_counts[second]]
-    return int(earlier[as_first[earlier] > as_second[second]][-1]), second
+    return int(earlier[least_base[earlier] > greatest_base[second]][-1]), second
 
 
 def _explain(history: History, account: Any, pair: _Amounts, transfers: _Amounts, sign: int) -> Witness:

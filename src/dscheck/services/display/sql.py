@@ -40,20 +40,22 @@ class SqlPresentation(Presentation):
         self._committed: Versions = {}
         for table in engine.tables:
             self._committed |= engine.read_committed(table)
-        sessions = self._sessions.values()
-        self._names = {one.connection: _name_client(db, one.connection) for one in sessions}
-        self._waits = {
-            one.connection: describe_wait(engine, one, self._names) for one in sessions if one.waits_for
-        }
+        self._names = {connection: _name_client(db, connection) for connection in self._sessions}
+        waiting = [session for session in self._sessions.values() if session.waits_for]
+        self._waits = {session.connection: describe_wait(engine, session, self._names) for session in waiting}
         # The name of a client changes when its process gives the connection up, but its wait does not.
         plain_names = {connection: format_connection(connection) for connection in self._sessions}
-        self._causes = {one: describe_wait(engine, self._sessions[one], plain_names) for one in self._waits}
+        self._causes = {
+            session.connection: describe_wait(engine, session, plain_names) for session in waiting
+        }
         self.listings = {
             _name_table(table): list(map(_format_row, list_rows(self._committed, table)))
             for table in engine.tables
         }
         self.listings[_TRANSACTIONS] = [
-            f"{self._names[one.connection]} {text}" for one in sessions for text in self._describe(one)
+            f"{self._names[connection]} {text}"
+            for connection, session in self._sessions.items()
+            for text in self._describe(session)
         ]
 
     def _describe(self, session: Session) -> Iterator[str]:
