@@ -73,8 +73,9 @@ def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
         paths.setdefault(id(value), []).append(path)
         if len(paths[id(value)]) > 1:
             return
-    for step, child in () if isinstance(value, Storable) else list_steps(value):
-        _collect_paths(child, path + step, paths)
+    if not isinstance(value, Storable):
+        for step, child in list_steps(value):
+            _collect_paths(child, path + step, paths)
 
 
 def load(run: Run, target: Target, proxy: Any) -> Any:

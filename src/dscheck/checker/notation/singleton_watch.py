@@ -163,10 +163,11 @@ class SingletonWatch:
     def _list_candidates(self) -> Iterator[Candidate]:
         layout, records = self._layout, set()
         classes = self.classes.keys() - {CellType, MethodType, BuiltinFunctionType}  # no code applies `is`
-        for name, value in self._constants if classes else ():
-            if type(value) in classes and not singletons.was_removed(value) and _has_containers(value):
-                records.add(id(value))
-                yield Candidate(value, Precision(singletons=frozenset([name])))
+        if classes:
+            for name, value in self._constants:
+                if type(value) in classes and not singletons.was_removed(value) and _has_containers(value):
+                    records.add(id(value))
+                    yield Candidate(value, Precision(singletons=frozenset([name])))
         for name, container in layout.globals.list_stored():
             if id(container) not in records:
                 yield Candidate(container, Precision(keeps_sharing=True, globals=frozenset([name])))

@@ -349,12 +349,14 @@ class System(CompiledModel):
         if self.may_narrow:
             self.narrowed |= {conjunct: self.instances[conjunct].perform for conjunct in added}
         # The checks come after all conjuncts, so that a violation is not reported as an asymmetry.
-        for conjunct in added if self.has_symmetry else ():
-            self._add_symmetry_check(conjunct)
-        for whole in method.trees if added else ():
-            self.rules.retire(whole)
-            self.retired.add(whole)
-            method.is_eligible = False
+        if self.has_symmetry:
+            for conjunct in added:
+                self._add_symmetry_check(conjunct)
+        if added:
+            for whole in method.trees:
+                self.rules.retire(whole)
+                self.retired.add(whole)
+                method.is_eligible = False
 
     def _narrow_if_costly(self, tree: int, state: State, unsplit: Container[str]) -> None:
         if self.instances[tree].kind != "action" or tree in self.narrowed or not self.may_narrow:

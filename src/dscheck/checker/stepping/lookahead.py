@@ -110,8 +110,9 @@ class Searcher:
     def _list_undecidable(self) -> Iterator[tuple[str, str]]:
         """Yield the properties whose counterexample from here need not be one after the steps so far."""
         system, (*earlier, _) = self._position.system, self._position.list_history()
-        for tree in system.trees(TEMPORAL) if earlier else ():
-            yield system.instances[tree].name, "a formula is about whole runs, so search from the start"
+        if earlier:
+            for tree in system.trees(TEMPORAL):
+                yield system.instances[tree].name, "a formula is about whole runs, so search from the start"
         for tree in system.trees("eventually"):
             if any(position.evaluate(tree).result for position in earlier):
                 yield system.instances[tree].name, "its goal was met earlier in this run, at least in part"

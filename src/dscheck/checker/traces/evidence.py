@@ -78,12 +78,16 @@ def _explain_deadlock(system: System, state: State) -> Finding:
     reasons: list[Reason] = []
     location = None
     is_implicit = any(end.is_implicit for end in system.model.declared("ends"))
-    for tree in () if is_implicit else system.trees("ends"):
-        if not system.run_in(tree, state).result:
-            ends = explain_state(system, system.instances[tree], state)
-            suffix = f" for {ends.arguments_text}" if ends.arguments else ""
-            reasons += (Reason(f"{ends.name} is false{suffix}{':' if ends.reasons else ''}"), *ends.reasons)
-            location = location or ends.location
+    if not is_implicit:
+        for tree in system.trees("ends"):
+            if not system.run_in(tree, state).result:
+                ends = explain_state(system, system.instances[tree], state)
+                suffix = f" for {ends.arguments_text}" if ends.arguments else ""
+                reasons += (
+                    Reason(f"{ends.name} is false{suffix}{':' if ends.reasons else ''}"),
+                    *ends.reasons,
+                )
+                location = location or ends.location
     disabled = list_disabled_steps(system, state)
     return Finding("deadlock", "deadlock", reasons=tuple(reasons), location=location, disabled=disabled)
 

@@ -156,15 +156,16 @@ def _find_loop_operands(scope: Scope, loop: Comprehension) -> Iterator[_Operand]
     elements = list_bindings(scope, [*outer, unfiltered], _MAX_LISTED_ENTRIES + 1)
     operands: dict[str, _Operand] = {}
     needs_range = not 0 < len(elements) <= _MAX_LISTED_ENTRIES
-    for bound in () if needs_range else elements:
-        names = {name: _spell(scope, value) for name, value in bound.items()}
-        for part, shown in _find_operands(scope.with_names(bound), body, 0):
-            used = {name.id for name in ast.walk(part) if isinstance(name, ast.Name)} & bound.keys()
-            if used and (isinstance(part, ast.Name) or not all(names[name] for name in used)):
-                needs_range |= not (isinstance(part, ast.Name) and isinstance(bound[part.id], Node))
-            else:
-                named = _substitute(part, {name: names[name] for name in used}) if used else part
-                operands[ast.unparse(named)] = named, shown
+    if not needs_range:
+        for bound in elements:
+            names = {name: _spell(scope, value) for name, value in bound.items()}
+            for part, shown in _find_operands(scope.with_names(bound), body, 0):
+                used = {name.id for name in ast.walk(part) if isinstance(name, ast.Name)} & bound.keys()
+                if used and (isinstance(part, ast.Name) or not all(names[name] for name in used)):
+                    needs_range |= not (isinstance(part, ast.Name) and isinstance(bound[part.id], Node))
+                else:
+                    named = _substitute(part, {name: names[name] for name in used}) if used else part
+                    operands[ast.unparse(named)] = named, shown
     if needs_range or not operands or len(operands) > _MAX_LISTED_ENTRIES:
         yield from _find_operands(scope, loop.generators[0].iter, 0)
     if len(operands) <= _MAX_LISTED_ENTRIES:

@@ -103,8 +103,9 @@ def format_step(step: Step, *, shows_calls: bool = True) -> Iterator[Line]:
         yield Line(plain, f"       and {plural(further, 'more statement')}")
     if step.shown_choices:
         yield Line(plain, f"       chose {', '.join(step.shown_choices)}")
-    for call in step.calls if shows_calls else ():
-        yield Line("sent" if step.is_needed else "note", f"       calls {call}")
+    if shows_calls:
+        for call in step.calls:
+            yield Line("sent" if step.is_needed else "note", f"       calls {call}")
     for event in step.operations:
         yield Line("note", f"       {event}")
     for text in step.printed:
@@ -214,9 +215,10 @@ def format_finding(finding: Finding, *, verbose: bool = False) -> Iterator[Line]
     for reason in finding.reasons:
         yield Line("plain", f"     {reason.condition}")
         yield from _format_values(reason)
-    for where, line in failure.callers if failure else ():
-        yield Line("note", f"     called from {where}")
-        yield Line("note", f"       {line}")
+    if failure:
+        for where, line in failure.callers:
+            yield Line("note", f"     called from {where}")
+            yield Line("note", f"       {line}")
     yield from format_disabled(finding.disabled, verbose=verbose)
 
 

@@ -261,10 +261,11 @@ class Sandbox:
     def _open_namespaces(self, stack: ExitStack) -> list[int]:
         """Return descriptors of the namespaces of a running program; none if there is no such program."""
         self._supervisors = [process for process in self._supervisors if process.poll() is None]
-        for process in self._supervisors if self._views is not None else ():
-            with suppress(OSError):  # it has just ended
-                paths = (f"/proc/{process.pid}/ns/{kind}" for kind in ("user", "mnt"))
-                return [stack.enter_context(open(path, "rb", buffering=0)).fileno() for path in paths]
+        if self._views is not None:
+            for process in self._supervisors:
+                with suppress(OSError):  # it has just ended
+                    paths = (f"/proc/{process.pid}/ns/{kind}" for kind in ("user", "mnt"))
+                    return [stack.enter_context(open(path, "rb", buffering=0)).fileno() for path in paths]
         return []
 
     def find_denied_write(self, log: str) -> str:

@@ -39,9 +39,10 @@ class _LastWrites:
         self._versions: set[str] = set()
         self._values_without_version: set[Hashable] = set()
         self._values_by_version: dict[str, set[Hashable]] = defaultdict(set)
-        for access in () if reuses_versions else (*cell.writes, *cell.reads):
-            if access.version is not None and access.value is not UNSEEN:
-                self._values_by_version[access.version].add(identify(access.value))
+        if not reuses_versions:
+            for access in (*cell.writes, *cell.reads):
+                if access.version is not None and access.value is not UNSEEN:
+                    self._values_by_version[access.version].add(identify(access.value))
 
     def add(self, write: Access) -> None:
         self.values.add(identify(write.value))

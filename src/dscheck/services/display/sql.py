@@ -44,10 +44,8 @@ class SqlPresentation(Presentation):
         waiting = [session for session in self._sessions.values() if session.waits_for]
         self._waits = {session.connection: describe_wait(engine, session, self._names) for session in waiting}
         # The name of a client changes when its process gives the connection up, but its wait does not.
-        plain_names = {connection: format_connection(connection) for connection in self._sessions}
-        self._causes = {
-            session.connection: describe_wait(engine, session, plain_names) for session in waiting
-        }
+        bare_names = {connection: format_connection(connection) for connection in self._sessions}
+        self._causes = {session.connection: describe_wait(engine, session, bare_names) for session in waiting}
         self.listings = {
             _name_table(table): list(map(_format_row, list_rows(self._committed, table)))
             for table in engine.tables

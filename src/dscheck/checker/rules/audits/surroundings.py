@@ -258,7 +258,9 @@ class Surroundings:
     def _check_cached_methods(self) -> None:
         """Reject a call of an object's method with `@cache`: in Python, its result outlasts the step."""
         used = [cache for cache, calls in self._cache_calls.items() if _count_calls(cache) != calls]
-        for cls in self._singletons.classes if used else ():
+        if not used:
+            return
+        for cls in self._singletons.classes:
             is_mutable = describe_class(cls).keeps_sharing
             for name, member in (item for base in cls.__mro__ for item in vars(base).items()):
                 if is_mutable and any(cache is getattr(member, "fget", member) for cache in used):

@@ -87,8 +87,8 @@ def _find_inspections(method: Method, references: ServiceReferences) -> Iterator
         if not isinstance(node, ast.Attribute) or node in observing:
             continue
         declaring = [one for one in references.services if node.attr in getattr(one, _INSPECTIONS, ())]
-        for service in references.select_owners(method, node, declaring)[:1]:
-            remedy = getattr(service, _INSPECTIONS)[node.attr]
+        if owners := references.select_owners(method, node, declaring):
+            remedy = getattr(owners[0], _INSPECTIONS)[node.attr]
             if node in in_guards:
                 text = f"{quote(node)} shows the current state, without a call (or {remedy} in a loop)"
             else:

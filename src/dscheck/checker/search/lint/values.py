@@ -196,7 +196,9 @@ def _find_in_variables(
         is_set = collection is not None and not is_dict
         test = None if is_set else types.build_test(find_entry_type(value_type) if is_dict else value_type)
         subject = Subject(name, format_annotation(annotation))
-        for slot in variable_slots if test or key_test else ():
+        if not (test or key_test):
+            continue
+        for slot in variable_slots:
             for holder, number, stored in _list_values(table, slot):
                 if collection and not stored:
                     continue

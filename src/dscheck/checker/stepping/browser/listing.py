@@ -62,7 +62,9 @@ def list_process_code(position: Position) -> list[dict[str, Any]]:
 def _find_function(location: Location) -> tuple[str, int, int] | None:
     """Return the file, the first and the last line of the innermost function around a line."""
     source = read_model_file(location.file)
-    for node in reversed(source.definitions) if source else ():
+    if not source:
+        return None
+    for node in reversed(source.definitions):
         if not isinstance(node, ast.ClassDef) and first_line(node) <= location.line <= (node.end_lineno or 0):
             return location.file, first_line(node), node.end_lineno or 0
     return None

@@ -73,8 +73,9 @@ def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[str]:
                 for name, value in reason.values
             )
             yield f"<table class='values'>{''.join(rows)}</table>"
-    for where, line in finding.failure.callers if finding.failure else ():
-        yield f"<p><code>called from {escape(where)}\n  {escape(line)}</code></p>"
+    if finding.failure:
+        for where, line in finding.failure.callers:
+            yield f"<p><code>called from {escape(where)}\n  {escape(line)}</code></p>"
     yield html.render_block(Preformatted(list(format_disabled(finding.disabled, verbose=verbose))))
     yield "</section>"
 

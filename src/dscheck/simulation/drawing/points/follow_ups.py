@@ -85,9 +85,10 @@ class FollowUps:
         for one in known:
             if is_due(one.aim) and self._place(one, choice, shared, room):
                 self._attempts[Hit.of_aim(one.aim)].append(seed)
-        for one in known if room.may_repeat else ():
-            if _identify(one) not in self._taken_chains:
-                self._add_chain(one, choice, room)
+        if room.may_repeat:
+            for one in known:
+                if _identify(one) not in self._taken_chains:
+                    self._add_chain(one, choice, room)
         return choice
 
     def _place(self, one: Discovery, choice: Choice, shared: list[DeepChain], room: Room) -> bool:

@@ -36,7 +36,8 @@ class CallersModules:
         if name not in self._places or name in sys.stdlib_module_names:
             return None
         spec = PathFinder.find_spec(name, self._places[name])
-        for place in (spec.submodule_search_locations or [str(spec.origin)]) if spec else ():
-            if os.path.dirname(place) not in sys.path:
-                sys.path.append(os.path.dirname(place))
+        if spec:
+            for place in spec.submodule_search_locations or [str(spec.origin)]:
+                if os.path.dirname(place) not in sys.path:
+                    sys.path.append(os.path.dirname(place))
         return spec

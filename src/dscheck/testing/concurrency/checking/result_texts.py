@@ -83,10 +83,9 @@ def _list_facts(call: CallRecord) -> Iterator[tuple[str, str]]:
         part = format_steps(path) or "it"
         yield f"{part} is of class", ", ".join(sorted({value.class_name for value in values}))
         yield f"{part} is", ", ".join(map(_format_value, values))
-        for value in values[:1]:
-            if isinstance(value.plain, CustomValue):
-                for name, item in get_attributes(value.plain.value).items():
-                    yield f"{format_steps(path)}.{name} is", _ADDRESS.sub("...", represent(item))
+        if values and isinstance(values[0].plain, CustomValue):
+            for name, item in get_attributes(values[0].plain.value).items():
+                yield f"{format_steps(path)}.{name} is", _ADDRESS.sub("...", represent(item))
 
 
 def _format_value(value: Value) -> str:

@@ -222,13 +222,14 @@ class ProgramRun:
         """
         subject = self._subject
         errors = list(self.scheduler.background_errors)
-        for task in self._loop.tasks if self._loop else ():
-            if task.done() and not task.cancelled():
-                is_unretrieved = task._log_traceback  # `exception()` clears this flag
-                if (error := task.exception()) and self.scheduler.is_sequential:
-                    subject.sequential_errors.add(type(error).__qualname__)
-                if isinstance(error, Exception) and is_unretrieved:
-                    errors.append(error)
+        if self._loop:
+            for task in self._loop.tasks:
+                if task.done() and not task.cancelled():
+                    is_unretrieved = task._log_traceback  # `exception()` clears this flag
+                    if (error := task.exception()) and self.scheduler.is_sequential:
+                        subject.sequential_errors.add(type(error).__qualname__)
+                    if isinstance(error, Exception) and is_unretrieved:
+                        errors.append(error)
         if self.scheduler.is_sequential:
             subject.sequential_errors.update(type(error).__qualname__ for error in errors)
         self.operations.background_errors = errors

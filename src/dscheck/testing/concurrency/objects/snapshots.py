@@ -226,9 +226,10 @@ class ResultReader:
         """
         inner = ResultReader(self._instance)
         inner._path = self._path
-        for item in get_attributes(value).values() if is_under_test(type(value)) else ():
-            with suppress(Exception):
-                inner.read(item)
+        if is_under_test(type(value)):
+            for item in get_attributes(value).values():
+                with suppress(Exception):
+                    inner.read(item)
         with suppress(Exception):
             # The second argument of `deepcopy` gives the copy of each id. So the copy has new objects in
             # place of the opaque ones, and differs from the value if `==` compares them.

@@ -227,10 +227,13 @@ class Grammar:
                 if mention_all(holder, member):
                     yield _compare(member, "in", holder, contains(holder.value, member.value))
         numbers = [one for one in plain if _is_int(one.value)]
-        for template in self._units.templates if tier else ():
-            chosen = (one for one in product(*self._list_operands(template, numbers)) if mention_all(*one))
-            for operands in islice(chosen, _MAX_VARIANTS * 3):
-                yield from _test_linear(template, operands)
+        if tier:
+            for template in self._units.templates:
+                chosen = (
+                    one for one in product(*self._list_operands(template, numbers)) if mention_all(*one)
+                )
+                for operands in islice(chosen, _MAX_VARIANTS * 3):
+                    yield from _test_linear(template, operands)
         if tier and len(signature) < 3:
             for kind in (one for one in self.kinds if one.network and not one.filters):
                 tests = (
@@ -256,9 +259,10 @@ class Grammar:
                 yield from _test_order(one, other, value, other.value, 0.3)
         elif type(value) is Collection:
             yield _test_truth(one.text, some(value), [one], HEAVY, is_bool=False)
-            for part in value.parts if value.cls in SETS else ():
-                if is_node(part.value) and part.value.sort in self._quorums and len(value.parts) == 1:
-                    node, cls = variable(part.value.sort), self.system.world.find_group(part.value.sort).cls
+            if value.cls in SETS and len(value.parts) == 1:
+                member = value.parts[0].value
+                if is_node(member) and member.sort in self._quorums:
+                    node, cls = variable(member.sort), self.system.world.find_group(member.sort).cls
                     text = f"self.is_majority({one.text}, {self.objects.show(cls)})"
                     used = [Expression("", None, "majority"), one]
                     yield _test_truth(text, bind(Op.MAJORITY, node, contains(value, node)), used)

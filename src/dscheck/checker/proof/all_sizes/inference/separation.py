@@ -182,7 +182,9 @@ class Separator:
         signature = cube.signature
         for sample in self._large_samples:
             is_true = self._find_objects(sample, signature)
-            for positions, atom, value in cube.literals if is_true.any() else ():
+            if not is_true.any():
+                continue
+            for positions, atom, value in cube.literals:
                 kinds = tuple(signature[at] for at in positions)
                 atoms = self._grammar.list_atoms(kinds, self._tier)
                 number = next(at for at, one in enumerate(atoms) if one is atom)

@@ -111,7 +111,9 @@ class Units:
 
     def add_variable(self, variable: Term, condition: Term) -> None:
         """Give a variable the unit of the integers that its condition relates it to."""
-        for term in list_subterms([condition]) if variable.sort is INT else ():
+        if variable.sort is not INT:
+            return
+        for term in list_subterms([condition]):
             if variable in term.args:
                 self._relate_members(term)
                 if term.op in (Op.EQ, Op.LT):

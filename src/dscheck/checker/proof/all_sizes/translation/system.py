@@ -344,15 +344,16 @@ class TransitionSystem:
         run.store[budget] = compute(Op.SUB, left, ONE)
 
     def _list_faults(self) -> Iterator[Step]:
-        for group in self.world.groups if self._can_happen("crash") else ():
-            yield self._crash(group)
-            if self._can_happen("restart"):
-                variables, node = _choose_node(group)
-                run = self._begin(Part(variables, TRUE, None))
-                self._spend(run, "restart")
-                run.require(neg(notation.is_up(run, node)))
-                _overwrite(run, self.world.variables[group, notation.UP], node, TRUE)
-                yield _end_step(run, "restart", node)
+        if self._can_happen("crash"):
+            for group in self.world.groups:
+                yield self._crash(group)
+                if self._can_happen("restart"):
+                    variables, node = _choose_node(group)
+                    run = self._begin(Part(variables, TRUE, None))
+                    self._spend(run, "restart")
+                    run.require(neg(notation.is_up(run, node)))
+                    _overwrite(run, self.world.variables[group, notation.UP], node, TRUE)
+                    yield _end_step(run, "restart", node)
         if self._can_happen("partition"):
             run = self._begin(Part((), TRUE, None))
             self._spend(run, "partition")

@@ -241,14 +241,15 @@ class MethodDiagnosis:
     def _explain_python_runs(self) -> Iterator[LostPath]:
         cost, system = self._cost, self._system
         in_python = cost.tracked_runs + cost.direct_runs - cost.compiled_runs
-        for fallback in cost.fallbacks[:1]:
-            if fallback.runs >= max(_MIN_FALLBACK_SHARE * in_python, _MIN_RUNS):
+        if cost.fallbacks:
+            worst = cost.fallbacks[0]
+            if worst.runs >= max(_MIN_FALLBACK_SHARE * in_python, _MIN_RUNS):
                 yield LostPath(
                     FastPath.COMPILED_RUNS,
-                    fallback.file,
-                    fallback.line,
+                    worst.file,
+                    worst.line,
                     f"{self._name} runs in Python",
-                    f"rewrite this line, since {fallback.reason}",
+                    f"rewrite this line, since {worst.reason}",
                 )
         if system.has_copies and cost.direct_runs < cost.tracked_runs and system.direct.policy.mode != "off":
             functions = lines.list_functions(system, self._name)
