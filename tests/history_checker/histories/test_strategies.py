@@ -6,8 +6,9 @@ from functools import cache
 from typing import Any
 
 import pytest
-from hypothesis import Phase, find, given, settings
+from hypothesis import HealthCheck, Phase, find, given, settings
 from hypothesis import strategies as st
+from hypothesis.errors import FailedHealthCheck, Unsatisfiable
 
 from dscheck import DscheckError, History, Specification, Verdict, verify
 from dscheck.consistency.definitions.isolation_levels import LEVELS
@@ -79,15 +80,23 @@ def test_some_histories_satisfy_only_the_requested_level() -> None:
 @pytest.mark.slow
 @pytest.mark.sampled(ci=34)
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
-@given(st.data())
-def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:
-    outcome = verify(data.draw(cached_histories(datatype, anomaly=anomaly)))
-    assert outcome.verdict is Verdict.VIOLATED, str(outcome)
-    if outcome.history.micro is not None and anomaly in EXAMPLES:
-        names = {
-            reported.everyday for level_result in outcome.level_results for reported in level_result.anomalies
-        }
-        assert anomaly in {name.replace(" ", "-") for name in names}, str(outcome)
+def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str) -> None:
+    @settings(suppress_health_check=[HealthCheck.too_slow])
+    @given(histories(datatype, anomaly=anomaly))
+    def check(history: History) -> None:
+        outcome = verify(history)
+        assert outcome.verdict is Verdict.VIOLATED, str(outcome)
+        if outcome.history.micro is not None and anomaly in EXAMPLES:
+            names = {reported.everyday for level in outcome.level_results for reported in level.anomalies}
+            assert anomaly in {name.replace(" ", "-") for name in names}, str(outcome)
+
+    try:
+        check()
+    except FailedHealthCheck, Unsatisfiable:
+        raise AssertionError(
+            f"hardly any generated history of {datatype} shows the anomaly {anomaly}; if no client could "
+            "notice it, add the type to UNOBSERVABLE in src/dscheck/testing/strategies/object_anomalies.py"
+        ) from None
 
 
 @pytest.mark.exhaustive
