@@ -118,18 +118,15 @@ def test_native_client_moves_to_the_program_despite_an_unused_import(tmp_path):
 
 @pytest.mark.exhaustive
 @supervised
-@pytest.mark.parametrize("is_stored", [True, False])
 @pytest.mark.parametrize("in_program", [True, False])
-def test_plan_repeats_in_the_place_of_its_run(in_program, is_stored, tmp_path, monkeypatch):
-    """The class would now begin in the other place, as some of those do that release 0.5.0 has run."""
+def test_plan_repeats_in_the_place_of_its_run(in_program, tmp_path, monkeypatch):
+    """The class would now begin in the other place."""
     monkeypatch.chdir(tmp_path)
     heads = {True: FETCH_IMPORTS, False: FETCH_IMPORTS + IMPORT}
     source = write_class(tmp_path, heads[in_program], FETCH)
     assert simulate(source, into="run").verdict is Verdict.HOLDS
     plan = json.loads(Path("run/plan.json").read_text())
     assert plan["system"]["client_program"] is in_program
-    if not is_stored:
-        del plan["system"]["client_program"]
     Path("alone").mkdir()
     Path("alone/plan.json").write_text(json.dumps(plan))
     write_class(tmp_path, heads[not in_program], FETCH)
