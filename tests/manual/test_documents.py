@@ -15,11 +15,13 @@ import os
 import re
 import shutil
 import sys
+from annotationlib import get_annotations
 from difflib import ndiff
 from functools import cache
 from importlib import import_module
 from pathlib import Path
 from runpy import run_path
+from types import FunctionType
 
 import pytest
 
@@ -255,6 +257,23 @@ def test_reference_has_every_public_name_and_no_other() -> None:
     """The site renders their docstrings, in the order of these pages."""
     text = "".join((ROOT / f"docs/reference/{page}.md").read_text("utf-8") for page in ("python", "services"))
     assert set(re.findall(r"^::: ([\w.]+)\.(\w+)$", text, re.MULTILINE)) == list_public_names()
+
+
+@pytest.mark.slow
+def test_the_annotations_of_every_public_name_can_be_read() -> None:
+    """Otherwise `inspect.signature` raises NameError in a user's program, or in a library that it uses."""
+    unreadable = set()
+    for module, name in list_public_names():
+        value = getattr(import_module(module), name)
+        classes = [cls for cls in getattr(value, "__mro__", ()) if cls.__module__.startswith("dscheck")]
+        members = [one for cls in classes for key, one in vars(cls).items() if not re.match("_[^_]", key)]
+        for definition in (value, *classes, *(getattr(one, "fget", one) for one in members)):
+            if isinstance(definition, type | FunctionType):
+                try:
+                    get_annotations(definition)
+                except NameError:
+                    unreadable.add(definition.__module__)
+    assert not unreadable, "these modules need `from __future__ import annotations`"
 
 
 @pytest.mark.slow

@@ -11,8 +11,6 @@ file. A *model name* is that of a catalogue module, such as `two_phase_commit`, 
 Names match whatever their case and separators.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import re
@@ -73,8 +71,8 @@ def text_of(name: str) -> str:
     """Return the source of a catalogue model as one file, with its private modules inlined."""
 
     def inline_part(imported: re.Match[str]) -> str:
-        # Drop the docstring and the `__future__` import, which are valid only at the top of a file.
-        return inspect.getsource(import_module(imported[1])).partition("import annotations\n")[2]
+        # Drop the docstring, which is valid only at the top of a file.
+        return inspect.getsource(import_module(imported[1])).split('"""', 2)[2].removeprefix("\n")
 
     return _PART_IMPORT.sub(inline_part, inspect.getsource(module(name)))
 

@@ -4,8 +4,6 @@ The exit code is a verdict (see common/verdict.py), and 1 means "violated". Pyth
 with 1 after an uncaught exception or Ctrl-C, so `_report_errors` catches everything.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

@@ -4,8 +4,6 @@ If a KeyboardInterrupt is raised while a class is being created, Python may wrap
 process would then exit with the code 1, which means "violated".
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 Names of mutants and properties are matched regardless of case and separators.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -5,8 +5,6 @@ anywhere else, mainly under `ulimit -v` or `ulimit -d`. Its MemoryError would ot
 of dscheck.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final

@@ -5,8 +5,6 @@ Instead of a traceback through dscheck, the user sees one line:
     mine.py, line 12, in setup: ZeroDivisionError: division by zero
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """`dscheck models --search`: the index of `dscheck guide`, on the catalogue's models and their mutants."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import Final, NamedTuple
 

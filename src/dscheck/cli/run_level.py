@@ -4,8 +4,6 @@ For a bare history, `verify` checks the strongest level. That is often more than
 run that was recorded at read committed is seldom strictly serializable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

@@ -6,8 +6,6 @@ caught. If those exceed the defaults, a pass at the default size is followed by:
     next      to rule out a bug like StaleQuorumSize: dscheck explore split_brain --servers 4
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final

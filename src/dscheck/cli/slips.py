@@ -3,8 +3,6 @@
 They only change the text of an error, so a command that succeeds never imports this module.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence

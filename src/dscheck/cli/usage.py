@@ -1,7 +1,5 @@
 """The short help, and the text of usage errors."""
 
-from __future__ import annotations
-
 from io import StringIO
 
 import click

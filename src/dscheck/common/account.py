@@ -24,8 +24,6 @@ every such check has. `--allow-vacuous` accepts all doubts, and `--strict` turns
 unused input into doubts.
 """
 
-from __future__ import annotations
-
 import re
 from binascii import crc32
 from collections.abc import Container, Iterable, Iterator, Mapping

@@ -8,8 +8,6 @@ user's functions and classes only through this module.
 <class 'int'>
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from annotationlib import Format, call_annotate_function, get_annotations

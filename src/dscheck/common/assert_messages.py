@@ -6,8 +6,6 @@
 None
 """
 
-from __future__ import annotations
-
 import ast
 from typing import Final
 

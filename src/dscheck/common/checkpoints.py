@@ -1,7 +1,5 @@
 """What the checkpoints of all commands share: their errors, their JSON files and their lock."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -10,8 +10,6 @@ What a single date leaves open, such as its year or whether the day or the month
 caller to decide from the other dates.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

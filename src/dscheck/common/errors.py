@@ -11,8 +11,6 @@ The notation raises exceptions inside a model's methods: `require(False)` ends t
 So each such exception records itself when it is created, and `call_model_method` raises it again afterwards.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Public names that are imported on first use, so that importing their package stays fast."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Atomic file writes, backups of the files that they replace, and new folders."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Formatting of durations, sizes, counts and lists for messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

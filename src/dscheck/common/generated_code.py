@@ -7,8 +7,6 @@ A `Constant` of such a tree may be any object, so the code can call dscheck with
 ('x', <built-in function max>)
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Mapping
 from copy import copy

@@ -12,8 +12,6 @@ file would catch that failure, the package is tried first; if that fails, the fi
 on its fallback would be about other code than the user expects.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import sys

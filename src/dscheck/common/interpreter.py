@@ -8,8 +8,6 @@ To support a new version, add it and its new opcodes here, review the modules na
 tests on it.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 from opcode import opmap

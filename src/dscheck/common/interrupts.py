@@ -4,8 +4,6 @@ An interrupted check must stop, and report "undecided" with what it has found so
 limits stop a check in the same way, since `limits.LimitReached` is a KeyboardInterrupt.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

@@ -9,8 +9,6 @@ A `ProcessPool` is for jobs that compute in Python, and a `ThreadPool` for jobs 
 process or machine. A job on another machine also needs the user's code, which `Sources` carries there.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import signal
 import sys

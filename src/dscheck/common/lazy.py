@@ -1,7 +1,5 @@
 """Modules and entries of registries that are imported at their first use, to keep start-up fast."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, MutableMapping
 from importlib import import_module
 from types import ModuleType

@@ -12,8 +12,6 @@ It starts a watchdog thread. When a limit is exceeded by a small margin, the thr
 whose handler raises `LimitReached`.
 """
 
-from __future__ import annotations
-
 import errno
 import math
 import signal

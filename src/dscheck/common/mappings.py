@@ -13,8 +13,6 @@ If the log has separate records for the start and the end of a call, it returns 
 `follow` uses the same decorator, with its own result types.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 from collections.abc import Callable, Hashable, Iterable, Sequence

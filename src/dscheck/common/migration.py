@@ -7,8 +7,6 @@ step `on_ask(s1)` of a saved trace of `abd_register` becomes `on_query(s1)`. Fou
 Programs are not migrated. `describe_rename` words the message for one that still uses a former name.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -13,8 +13,6 @@ alone.
 The failure must be monotone: every superset of a failing set fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 

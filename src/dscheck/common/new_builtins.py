@@ -1,7 +1,5 @@
 """The built-in classes of Python 3.15. On an older Python, each is a class that has no instances."""
 
-from __future__ import annotations
-
 import builtins
 from typing import Any, Final
 

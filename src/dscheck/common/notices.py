@@ -12,8 +12,6 @@ The text and the page have the same doubts, as the rows of `describe_notices`. T
 undecided in their first line, and in their own tables of properties, levels or runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Final, Literal, get_args

@@ -9,8 +9,6 @@ A message names an option with `format_option`, and the command line selects the
 '--order time'
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -8,8 +8,6 @@ From this, `cli/options/common.py` derives `--depth N`, which the help lists und
 validates its own fields, so that Python and the command line refuse the same values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, get_args

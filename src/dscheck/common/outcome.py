@@ -4,8 +4,6 @@ A subclass supplies `verdict`, `account`, `sentence`, `report` and `to_html`, an
 notices, its truth value, its text, its exit code and its display in a notebook follow from those.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Self

@@ -4,8 +4,6 @@ Since dscheck has a pytest plugin, pytest would ignore the cached bytecode of it
 again to rewrite their assertions. A finder that precedes pytest's prevents that.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder

@@ -5,8 +5,6 @@ file to be the module `shop.orders.model`. Its *top folder* is then `src/shop`. 
 `__init__.py`, since the imports show how far up the package reaches.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 import re

@@ -1,7 +1,5 @@
 """Ending a worker process together with its parent."""
 
-from __future__ import annotations
-
 import os
 from threading import Thread
 

@@ -13,8 +13,6 @@ and they share the time equally.
 `parallel_seconds` is the part of each phase that more cores could share. The rest is *serial*.
 """
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from contextvars import ContextVar

@@ -5,8 +5,6 @@ elsewhere. So modules that only POSIX has are imported under `suppress(ImportErr
 that needs them calls `require_posix` before it has any effect.
 """
 
-from __future__ import annotations
-
 import sys
 
 from dscheck.common.errors import DscheckError

@@ -4,8 +4,6 @@ A thread has one hook. A profiler that is a Python callable still gets all event
 hook.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

@@ -19,8 +19,6 @@ arguments, finds the passwords in them, and masks those wherever they appear:
 "invalid port '***'"
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Python would accept it, and dscheck would use the inherited member instead. A wo
 `asks = "serializable"` would then be checked at a weaker level, and could hold.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.errors import DscheckError

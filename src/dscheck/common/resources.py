@@ -7,8 +7,6 @@ The kernel would kill a process that exceeds its container's limit.
 Control groups have two versions with different file names, and both are read.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 import os

@@ -7,8 +7,6 @@ b'*2\r\n$3\r\nGET\r\n$1\r\nx\r\n'
 ['OK', b'x', Error(message='ERR no')]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final, Protocol

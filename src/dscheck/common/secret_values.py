@@ -16,8 +16,6 @@ In each pattern for passwords, group 1 is the password. Patterns are compiled on
 command imports this module.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

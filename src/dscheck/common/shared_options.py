@@ -3,8 +3,6 @@
 A command uses one as it is, or calls `adapt` to add a remark, a default or bounds of its own.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.options import Option

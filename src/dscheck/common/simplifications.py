@@ -14,8 +14,6 @@
 Both the reports of runs and the manual's lists of what is left out come from these declarations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from types import FunctionType

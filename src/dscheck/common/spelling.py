@@ -7,8 +7,6 @@
 'Did you mean paxos?'
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -8,8 +8,6 @@ so that a damaged file gives a message instead of a KeyError:
 'steps[1] is not an integer'
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

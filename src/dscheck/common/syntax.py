@@ -4,7 +4,6 @@ A file may have been edited since it was imported. `read_source` gives its text 
 lints and explanations. `find_source` and `find_definition` give only text that compiles to that very code.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

@@ -9,8 +9,6 @@ second column, and a command is not broken, so that it can be copied:
 |      dscheck explore raft --walks
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from textwrap import wrap

@@ -4,8 +4,6 @@ A traceback may run from dscheck through the user's `setup` into `json.loads`. T
 one in `setup`: the innermost frame that belongs neither to dscheck nor to a library.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """The verdicts of all checks, and their exit codes."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The version of the package."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _VERSION: Final = "0.10.0.dev0"

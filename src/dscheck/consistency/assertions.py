@@ -4,8 +4,6 @@ They were evaluated during the run. The header has a finding if one failed, the 
 the doubts that count only here: whether the calls have a data type is not known until they are checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -11,8 +11,6 @@ for the short call, and so needs the full one. If the trials show nothing, `chec
 history that passes under either convention.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator

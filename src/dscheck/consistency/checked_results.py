@@ -12,8 +12,6 @@ With None as the result, this refuses every call. So a violation is reported onl
 gets the results as they were recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

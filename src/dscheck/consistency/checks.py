@@ -5,8 +5,6 @@ runs the checker of objects, and then that of sessions. Without a request, a reg
 linearizability, and for the session guarantees only if that does not hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace

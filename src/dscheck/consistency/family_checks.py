@@ -4,8 +4,6 @@ For example, `monotonic-reads` and `read-your-writes` belong to the family SESSI
 they go to `sessions.sets`, and on one of registers to `sessions.registers`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -5,8 +5,6 @@ by itself. They note these in the history's header. Each becomes a violated leve
 the file has the same verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

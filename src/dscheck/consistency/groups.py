@@ -1,7 +1,5 @@
 """Grouping of numpy columns, like SQL's GROUP BY, for code that must not loop over the rows in Python."""
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

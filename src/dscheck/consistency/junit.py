@@ -1,7 +1,5 @@
 """Export of a verification as JUnit XML, with a test case for each level that was requested or given up."""
 
-from __future__ import annotations
-
 from dscheck.common.report.junit import list_case_facts, render_suite
 from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict

@@ -10,8 +10,6 @@ The fields of these classes are also the fields of the JSON output, except for t
 or renames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence, Sized
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final

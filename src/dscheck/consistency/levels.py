@@ -12,8 +12,6 @@ A level may have *bounds*, which are parameters after a colon. `bounded-stalenes
 either of the two newest versions, and `k=1` allows only the newest.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum

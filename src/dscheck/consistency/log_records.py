@@ -11,8 +11,6 @@ In Jepsen's encoding, the argument and the result are lists of micro-operations,
 function of such an operation may be `txn`, `send` or `poll`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, partial
 from itertools import zip_longest

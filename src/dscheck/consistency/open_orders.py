@@ -4,8 +4,6 @@ Such a history passes if it does in some order that the input allows, and is vio
 order gets a whole check, so that the other alternative readings are tried in each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -6,8 +6,6 @@
 'a b c … y z'
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

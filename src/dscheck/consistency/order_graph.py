@@ -4,8 +4,6 @@ Real time can order almost every pair of operations. To keep the number of edges
 chain of auxiliary nodes, which an operation joins at one place and leaves at another.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck import _engine

@@ -4,8 +4,6 @@ The checkers keep no order, and the fastest ones never build one. So it is searc
 replayed against the specification, which also gives the states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

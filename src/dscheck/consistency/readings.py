@@ -10,8 +10,6 @@ There are two kinds of readings:
   write as a refusal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain, combinations

@@ -10,8 +10,6 @@ A plain string is a reason without a remedy of its own. Formatting a `Reason` in
 plain string, so use `reword` for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Final

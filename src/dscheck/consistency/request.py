@@ -1,7 +1,5 @@
 """`Request`: the options of `verify`, as the command and the Python function pass them on."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any

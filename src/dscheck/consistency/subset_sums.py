@@ -3,8 +3,6 @@
 Of the amounts 2, 2 and -3, some add up to 1, but none to 3.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache

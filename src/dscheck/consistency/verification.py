@@ -4,8 +4,6 @@ If the account has a doubt, such as that no read succeeded, no level of a `Verif
 level that was not tested is a doubt too, but leaves the other levels as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path

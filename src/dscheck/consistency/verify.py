@@ -9,8 +9,6 @@ Take a history in which `set(k, 1)` returns, and a later `get(k)` finds nothing.
 4. builds the account, which can turn "holds" into undecided.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager

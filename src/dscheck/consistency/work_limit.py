@@ -8,8 +8,6 @@ The engine counts the steps of its searches in *nominal seconds*, each roughly a
 Limits nest, and apply to the current thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from math import inf

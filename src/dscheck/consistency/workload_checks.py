@@ -9,8 +9,6 @@
 If the user names the workload, the stronger level is left out. If they request levels, those are checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

@@ -10,8 +10,6 @@ Calls are counted from the lines of the recorded history. Here one read succeede
 {'read': {'ok': 1, 'failed': 0, 'unknown': 1}}
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

@@ -3,8 +3,6 @@
 `record` and `simulate` each implement `Clock`, `Nodes` and `Load`, and pass them as an `Environment`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager

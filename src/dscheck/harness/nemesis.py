@@ -14,8 +14,6 @@ Steps that are passed to `schedule` may overlap, as in a simulation. A step with
 that trigger. What a fault does to the nodes is up to `Nodes.prepare`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace

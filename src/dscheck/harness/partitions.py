@@ -14,8 +14,6 @@ The shapes are:
     ring      each node reaches only its two neighbours; three nodes form a line, or no link would be cut
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import permutations
 from typing import Final

@@ -10,8 +10,6 @@ True
 field is validated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import asdict, dataclass
 from typing import Any, Final, Literal, Protocol, get_args

@@ -13,8 +13,6 @@ that time out contradict nothing. So after the last fault, `Recovery.run`:
 If one of these does not succeed in time, that proves no violation. It gives a doubt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import cycle

@@ -11,8 +11,6 @@ paths: the current folder; the one that lies relative to the plan as it did befo
 release 0.4.0 have no place, so a file that is missing is looked for by the end of its path.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -11,8 +11,6 @@
 (('api-1', 'api-2'), ())
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Sequence
 from typing import Final

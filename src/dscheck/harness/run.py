@@ -10,8 +10,6 @@ record the history themselves. The account only says what the test run has assum
 test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import chain

@@ -7,8 +7,6 @@ A word that some call stored is always a value. The expected value of a compare-
 treated like a result: `cas([:nil 1])` expects nil.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace

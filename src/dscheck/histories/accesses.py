@@ -3,8 +3,6 @@
 `put(k, 1), cas(k, [1, 2]), get(k) -> 2, get(j) -> nil` writes 1 and 2, and reads 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 

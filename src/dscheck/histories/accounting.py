@@ -6,8 +6,6 @@
 columns host, level
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import replace

@@ -8,8 +8,6 @@ The functions that turn a history into another reading take the history last, so
 `partial(fail_operations, rows)` is a `Change`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

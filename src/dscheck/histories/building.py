@@ -9,8 +9,6 @@
 ['info', 'ok']
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal

@@ -11,8 +11,6 @@ No cell is examined here; `inference/` adds the roles that depend on cells. A pa
 that the reader of the table needed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

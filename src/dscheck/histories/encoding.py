@@ -9,8 +9,6 @@
 {:seen #{1 2}, :last nil}
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

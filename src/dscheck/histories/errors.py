@@ -4,8 +4,6 @@
 run.jsonl, line 7: the process is missing; add a process field
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

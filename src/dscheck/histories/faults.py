@@ -9,8 +9,6 @@ and when that completes. Only the names show which action stops which (`pair_nem
 (Event(name='start-partition', begin=2, end=9, detail=''),)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ another function may return its argument by coincidence. So the reader must know
 The lists are derived from the declarations of the built-in data types in `dscheck.specifications`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, NamedTuple
 

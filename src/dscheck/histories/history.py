@@ -11,8 +11,6 @@ Each column is a numpy array, so that millions of operations need no Python obje
 values; the arrays hold their value codes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import partial

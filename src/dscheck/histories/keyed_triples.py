@@ -9,8 +9,6 @@ The engine finds the keys of `[key [old new]]` in Jepsen's files, but leaves suc
 own data type may take the triples, so the keys are split off only for a built-in type.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 list_losses(original, copy)    # ["the real-time order of the operations", "the faults"]
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

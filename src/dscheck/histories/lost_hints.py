@@ -4,8 +4,6 @@ A native file may declare that its registers start at 5. Jepsen's EDN has no hea
 would be checked with registers that start at nil, and could get another verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

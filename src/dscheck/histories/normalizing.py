@@ -15,8 +15,6 @@ A file may be opened several times, for example to detect its format and then to
 its own `Report`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

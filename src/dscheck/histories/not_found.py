@@ -11,8 +11,6 @@ The same applies to the exceptions of watched calls. The reading must be preserv
 or merged, or gains rows.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Sequence

@@ -17,8 +17,6 @@ A record is an encoded operation. To get the `History` of a partition, pass it t
 and its records to `metadata.restore`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, count

@@ -5,8 +5,6 @@ alternative reading, in which those reads returned nil. A table has no fixed not
 suspects numbers and any repeated result, which `absent_words` does not.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 import numpy as np

@@ -9,8 +9,6 @@ The operations are written to a temporary file in the native format and read bac
 the rules of that format.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy

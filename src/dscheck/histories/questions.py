@@ -11,8 +11,6 @@ dscheck.histories.questions.OpenQuestions: 2 open questions:
   - took has no unit
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any

@@ -18,8 +18,6 @@ A mapping takes the place of the format. `parse_mapping` is unrelated to it: it 
 `open_streaming` is the variant for `--disk`, which passes over the file only once.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

@@ -7,8 +7,6 @@ A server that recognises the id applies the call at most once. So these two rows
 with the first attempt at time 1, and ended with the successful one at time 7.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ If a worker lacks a package, for example, the node that calls it may exit, and a
 history keeps all of these. They are undecided until the user accepts the doubt, and then they are violations.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.account import Account, Doubt

@@ -16,8 +16,6 @@ which the read belongs to a process of its own, `ann#2`. A violation is reported
 too.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

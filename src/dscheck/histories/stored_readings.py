@@ -9,8 +9,6 @@ number. If the reads on lines 4 and 9 returned "empty", which may mean nil, that
 Each alternative without doubts becomes a `StoredAlternative`. Those with doubts become one `StoredDoubts`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

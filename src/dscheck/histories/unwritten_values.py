@@ -13,8 +13,6 @@ undecided. The reader of tables looks for all four, since a cell has no type, an
 any format, the checker looks for the first: see `suspect_wrappers`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

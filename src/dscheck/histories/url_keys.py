@@ -5,8 +5,6 @@ call. Checked as two keys, the history may show a false violation, or hide a rea
 given.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import numpy as np

@@ -4,8 +4,6 @@ The engine's readers enforce these rules event by event. `validate` is for the o
 and for histories built by programs. It uses whole-array operations, so that it costs less than reading.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import numpy.typing as npt
 

@@ -19,8 +19,6 @@ A column of a history is thus one numpy array, the engine compares values withou
 integers need no table. Compounds and atoms are interned: equal values share a code.
 """
 
-from __future__ import annotations
-
 import struct
 from array import array
 from collections.abc import Iterator, Sequence, Sized

@@ -12,8 +12,6 @@ A reader that uses an option adds its name to `applied`. Of the options that are
 `functions` itself, and rejects the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -10,8 +10,6 @@ option `ttl`. From it, the whole call can be restored for a user's own specifica
 ('cart', 7, 5)
 """
 
-from __future__ import annotations
-
 import json
 from array import array
 from collections.abc import Iterable, Iterator, Mapping

@@ -7,8 +7,6 @@ loss is an error such as "plume would lose the real-time order of the operations
 Doubts and alternative readings are compared too, since the copy must get the same verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

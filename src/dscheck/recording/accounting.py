@@ -8,8 +8,6 @@ The header is the file's first line, but the account is known only at the end. S
 that line with spaces, and `store_account` overwrites it without copying the history.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

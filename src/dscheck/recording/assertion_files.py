@@ -5,8 +5,6 @@ Go's cannot use a pipe. So a server gets a link to a file with a lease of fcntl(
 until the link leads to a new file. No file is on the disk that the fault `power` hits.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

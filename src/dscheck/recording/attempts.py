@@ -14,8 +14,6 @@ Clients may be forked processes, so the table is a ctypes structure of fixed siz
 memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from ctypes import Structure, c_bool, c_int64, c_wchar
 from typing import Final

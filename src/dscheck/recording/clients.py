@@ -3,8 +3,6 @@
 `ClientThreads` and `ClientProcesses` have the same interface.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import warnings

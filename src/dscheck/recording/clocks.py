@@ -4,8 +4,6 @@ A server is started with `Clock.environment`. It then adds the offset in a tempo
 every reading of the wall clock, so `set_offset` takes effect while the server runs.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from tempfile import NamedTemporaryFile

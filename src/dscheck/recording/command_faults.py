@@ -10,8 +10,6 @@ Other modules use some private methods of `CommandFault`. They have an underscor
 and a public name could clash with one of theirs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

@@ -10,8 +10,6 @@ Traceback (most recent call last):
 dscheck.common.errors.DscheckError: the command has an unquoted >, but no shell runs it: ...
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -7,8 +7,6 @@ loss, the data is on a file system of its own (`private_disk`): ext4 in an image
 that down without flushing it, and mounts it again.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -12,8 +12,6 @@ network is a set of arguments for `Network.shape`. With node 2 as the leader:
 The first loses 30 % of the traffic. The second cuts these links, each from one node to another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from random import Random

@@ -1,7 +1,5 @@
 """The state of a system's nodes: which respond, and which have exited or failed to restart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from typing import Final
 

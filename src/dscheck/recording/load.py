@@ -11,8 +11,6 @@ A client's node is its number modulo the number of nodes. With 8 clients and 3 n
     from 12 on  further sessions, for clients that a `Router` moves to another node
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -8,8 +8,6 @@ The last line that mentions an error often does not: it may be a stack frame, or
 'error: cache miss (its last line: the port is taken)'
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -8,8 +8,6 @@ Only the module of the requested class is imported:
 ('CompareAndSet', 'cas')
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The commands that operations run on a node in real time. They count as processes of the node's server."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable, Iterator, Sequence

@@ -5,8 +5,6 @@ kill, then a pause. Faults never overlap: each waits for healthy nodes, and for 
 the previous one. A fault is built in, a user's pair of commands, or an own step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, wait
 from contextlib import AbstractContextManager, ExitStack, contextmanager

@@ -8,8 +8,6 @@ The file has the run's options, and the faults that it injected. In part:
 It has neither the server's URL nor the commands of a user's faults, since they may contain passwords.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ A `Server` runs its command in a sandbox of `common/launching`. The other functi
 start a server.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The harness's clock in a recorded run: real time, in nanoseconds since the clock was created."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from heapq import heappop
 from time import monotonic_ns, sleep

@@ -1,7 +1,5 @@
 """How the command of an application's role is run: to its end, again after each exit, or not at all."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple

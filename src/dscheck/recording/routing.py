@@ -4,8 +4,6 @@ Suppose that a client's home node is node 0, which replies "not the leader; try 
 and is not sent again. The client's next workload steps go to node 2, and after 0.1 s to node 0 again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Final

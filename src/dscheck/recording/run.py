@@ -11,8 +11,6 @@ and:
 The system under test is called `database` here, whatever its kind.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager

@@ -4,8 +4,6 @@ They are real, except under `record --simulate`, which installs a subclass of `R
 code that must work in both cases calls this module's `sleep`, and not `time.sleep`.
 """
 
-from __future__ import annotations
-
 import secrets
 import socket
 import time

@@ -1,7 +1,5 @@
 """beanstalkd: a queue that by default has its jobs only in memory."""
 
-from __future__ import annotations
-
 from dscheck import Usage, simplification
 from dscheck.services.queue import MemoryQueue
 

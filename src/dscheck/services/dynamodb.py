@@ -1,7 +1,5 @@
 """Amazon DynamoDB: a store with stale reads, whose versions are an attribute that the client maintains."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, NamedTuple
 
 from dscheck import Usage, simplification, var

@@ -4,8 +4,6 @@ A revision that grew with each write would give endless writes infinitely many s
 the order of the latest writes, and gives a write its number when a client reads it, or that of a later one.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from dscheck import ModelError, Usage, simplification, var

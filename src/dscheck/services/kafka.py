@@ -1,7 +1,5 @@
 """Kafka: a log whose consumers by default commit by themselves, and start at the end."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any, Literal
 

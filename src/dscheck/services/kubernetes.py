@@ -1,7 +1,5 @@
 """The Kubernetes API: a store whose delete only marks an object."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dscheck import Usage, action, choose, remote, simplification, var

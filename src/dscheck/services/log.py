@@ -14,8 +14,6 @@ A consumer with a rebalance listener goes through *stages*, and its group waits 
     "joining"  --rebalance-->  "assigned"  --on_assign-->  "reading"  --on_revoke or on_lost-->  "joining"
 """
 
-from __future__ import annotations
-
 from asyncio import CancelledError
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ never repeats a receipt, so an endless loop would have infinitely many states. H
 call frees the receipt once no process and no late request can use it.
 """
 
-from __future__ import annotations
-
 from asyncio import CancelledError
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """RabbitMQ: a queue that by default keeps neither its messages in a crash, nor its dead letters."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from dscheck import Caller, Steps, Usage, action, choose, must_await, one_way, require, simplification, var

@@ -1,7 +1,5 @@
 """The step in which a server that has crashed forgets what it had only in memory."""
 
-from __future__ import annotations
-
 from dscheck import Node, action, require, var, volatile
 
 

@@ -1,7 +1,5 @@
 """Redis: a store that loses its latest writes in a crash."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dscheck import Usage, action, require, simplification, var

@@ -4,8 +4,6 @@ A blocking pop is a call that runs once a list has an element. A real server ser
 after the push, which is one of the schedules here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, Final, Literal

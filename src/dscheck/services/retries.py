@@ -1,7 +1,5 @@
 """The retries that a client library makes by itself, and that its caller does not see."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from inspect import isgenerator

@@ -1,7 +1,5 @@
 """Amazon S3: a store whose versions depend on the content, and whose delete always succeeds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dscheck import Usage, simplification

@@ -8,8 +8,6 @@ requests that wait, so that shared locks cannot starve an exclusive one. If a cy
 such a queue, PostgreSQL reorders the queue instead of aborting a transaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -6,8 +6,6 @@ they always block. Some plans take the *possible* locks, and for these the searc
 on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations

@@ -10,8 +10,6 @@ if the key is deferred. One locks the parent of a new row FOR KEY SHARE, and the
 of a deleted row.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import permutations
 from typing import Any, Final, NamedTuple

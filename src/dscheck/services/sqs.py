@@ -1,7 +1,5 @@
 """Amazon SQS: its standard queues, which may duplicate any message, and its FIFO queues."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

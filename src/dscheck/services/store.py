@@ -1,7 +1,5 @@
 """A key-value or object store, and a node that keeps a cache of it by watching it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 from enum import Enum

@@ -8,8 +8,6 @@ a message
 (False, 2.0)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import blake2b
 from heapq import heappop

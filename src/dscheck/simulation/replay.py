@@ -11,8 +11,6 @@ the saved run then says nothing about the program, and a failure that does not r
     run 17 does not fail; dscheck 0.8.0 saved it, and may have run it differently
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import chdir, nullcontext, suppress
 from dataclasses import dataclass, replace

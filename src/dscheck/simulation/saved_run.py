@@ -1,7 +1,5 @@
 """Reads the folder that `search/folder.py` has written for a run of `simulate` or `record --simulate`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple

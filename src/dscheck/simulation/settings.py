@@ -3,8 +3,6 @@
 A saved plan stores the fields of `Settings` under their names, so those must not change.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any, Final, Literal
 

@@ -3,8 +3,6 @@
 It is plain data, which a worker process can pickle. Times count from the beginning of the run.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """The append-only list."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dscheck.specifications.collection import CollectionSpecification

@@ -9,8 +9,6 @@ Amounts may be floats, so comparisons allow for rounding. A comparison that roun
 history. A transfer that the bank refuses returns False, which is not the same as REFUSED.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, replace
 from operator import itemgetter

@@ -5,8 +5,6 @@
 ('Register', 0)
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """The base class of data types that hold elements."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import Any, ClassVar
 

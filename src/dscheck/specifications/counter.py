@@ -1,7 +1,5 @@
 """The counter."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, Final
 

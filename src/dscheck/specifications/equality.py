@@ -6,8 +6,6 @@ A store that returns 1 where True was written has changed the value, but Python'
 (True, False)
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from typing import Any, Final

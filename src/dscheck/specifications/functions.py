@@ -8,8 +8,6 @@ From this, the reader of a table knows that `pop` is `dequeue`, and that a value
 result. Recorders, statistics, test strategies and checkers also take what they know of a function from here.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """The key-value store, checked one key at a time."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Hashable, Iterable
 from typing import Any, Final

@@ -14,8 +14,6 @@ to be the holder's own token. For a `FencedLock`:
     release(9)             False   9         False      so it was 9, and the next must exceed that
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, ClassVar, Final
 

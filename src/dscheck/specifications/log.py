@@ -1,7 +1,5 @@
 """The partitioned log: records have offsets, and each consumer has its own position."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from itertools import pairwise
 from typing import Any, Final

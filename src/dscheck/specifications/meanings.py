@@ -12,8 +12,6 @@ The parameter `model` is a specification, or the name of a built-in one, perhaps
 `register:initial=5`. Names are compared without regard to case and separators.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache, lru_cache
 from typing import Final

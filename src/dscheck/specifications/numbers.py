@@ -9,8 +9,6 @@ includes one carries a bound on the rounding error that a store may have accumul
 [True, True, False]
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from decimal import Decimal, localcontext

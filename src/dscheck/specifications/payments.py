@@ -1,7 +1,5 @@
 """Idempotent payments."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import Any
 

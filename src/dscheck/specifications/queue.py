@@ -10,8 +10,6 @@ A state is a tuple of elements. For a FIFO queue:
 A `dequeue` that returned None is pure, because it is possible only if the queue is empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import Any, ClassVar, Final
 

@@ -1,7 +1,5 @@
 """The token-bucket rate limiter."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from copy import copy
 from fractions import Fraction

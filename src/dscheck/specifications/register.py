@@ -7,8 +7,6 @@ For a register that holds 1, `step` returns:
     read() -> 2     REFUSED
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, ClassVar, Final
 

@@ -6,8 +6,6 @@ state    call             next state
 (1,)     add(1) -> True   REFUSED
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, ClassVar
 

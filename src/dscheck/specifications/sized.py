@@ -5,8 +5,6 @@ gets one of these classes only if it has such calls, and then goes to the genera
 lack the two names, so that a user's subclass of one is free to define them.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from dscheck.specifications.collection import CollectionSpecification

@@ -5,8 +5,6 @@ state                 call                   next state
 ((1, "a"),)           zrank("a") -> 1        REFUSED, since its rank is 0
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Hashable, Mapping
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """`Specification`, the base class of sequential specifications, and the values that its methods use."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass, replace
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The stack and the double-ended queue. A state is the tuple of elements, with the top or back last."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from dscheck.specifications.collection import CollectionSpecification

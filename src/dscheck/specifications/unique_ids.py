@@ -6,8 +6,6 @@
 A call whose result is UNKNOWN or None shows no id or number, so it changes nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from typing import Any
 

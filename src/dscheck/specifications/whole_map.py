@@ -4,8 +4,6 @@ It is not in the catalogue, since other formats have the keys apart from the arg
 checked like a user's type. A state is the sorted tuple of its (key, value) pairs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ the model's source and the version of dscheck. A stored result is reused if it i
 and variables that its search read, its `inputs`, are unchanged. The results of other versions are kept.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, Final

@@ -10,8 +10,6 @@ No hook sees what native code, a child process or a server reads. If the model u
 *opaque*, and is never reused.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import site

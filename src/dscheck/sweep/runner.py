@@ -3,8 +3,6 @@
 With a process of its own, each search has its own time and memory limits, and a crash affects no other.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -4,8 +4,6 @@ One model with the values 2 and 3 for `nodes`, and 0 and 1 for `crashes`, gives 
 mutants, each of them gets four more. The table rows are yielded as they become known.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import closing

@@ -4,8 +4,6 @@ A mutant is caught if it is violated in at least one sweep cell. A sweep holds i
 cells, and every mutant is caught.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Model-based testing: checks step by step that an implementation conforms to a model."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A Hypothesis strategy for runs of a model: random walks, with the state after each step."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

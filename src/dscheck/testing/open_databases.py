@@ -1,7 +1,5 @@
 """The databases that are open, for the pytest plugin, which must not import their code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any

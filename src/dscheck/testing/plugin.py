@@ -6,8 +6,6 @@ pytest loads it wherever dscheck is installed, so it has no slow imports and sup
 (`wrapper=True` would need pluggy 1.1).
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Generator

@@ -3,8 +3,6 @@
 pytest hides the output of passed tests, so the plugin collects these summaries and prints them at the end.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ For the line `s1 got a vote from s2 in term 3`, a mapping might return:
 That means: s1 handles some `Vote` from s2, and afterwards its variable `term` is 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

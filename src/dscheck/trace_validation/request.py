@@ -1,7 +1,5 @@
 """The options of `follow`: as the user gives them, and as one search of the logs uses them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any, Final, Literal

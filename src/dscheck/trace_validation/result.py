@@ -1,7 +1,5 @@
 """The result of `follow`, and its reports as text, JSON, HTML, JUnit XML and ITF."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """What a log may be given as, and the names of its formats."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple

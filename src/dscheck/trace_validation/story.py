@@ -13,8 +13,6 @@ A story writes a step as its label in a trace, such as `timeout(s1)` or `on_vote
 may leave out the arguments or the message.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

@@ -8,8 +8,6 @@ nothing are ignored.
 A state's `index` is its number in one search, whereas its `StateKey` is the same in both.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import AbstractContextManager

@@ -1,7 +1,5 @@
 """Describes a state that a mutant has lost by a few statements, such as "s1.term is 2"."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Hashable, Sequence
 from itertools import chain

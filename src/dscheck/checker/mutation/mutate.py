@@ -1,7 +1,5 @@
 """`mutate`: checks the original and then every mutant of a model, and builds the report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace

@@ -8,8 +8,6 @@ An edit may make a loop endless, also in another function. So within `apply`, ea
 reports its iterations to the switch, which raises an error if one step makes too many.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import Counter

@@ -12,8 +12,6 @@ Assertions are not edited, since they state properties. Users list the mutants t
 descriptions, so these must stay as they are. Some edits call the `Switch` at run time.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from copy import copy

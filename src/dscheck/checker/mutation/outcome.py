@@ -1,7 +1,5 @@
 """`Mutation` and `Mutant`: one change of a model, and the result of checking it."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, fields
 from typing import Any, Final, Literal
 

@@ -4,8 +4,6 @@ The first figure lists the mutants that were not caught. The second shows each f
 line below it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from pathlib import Path

@@ -4,8 +4,6 @@ A forked process inherits the `Trial`. A machine of a cluster gets a shard of th
 source files, and builds its own trial.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Mapping
 from dataclasses import dataclass, replace
 from importlib import import_module

@@ -1,7 +1,5 @@
 """`MutationReport`: the result of `mutate`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from math import inf

@@ -8,8 +8,6 @@ The whole file is compiled again, so that the function keeps its closure and its
 code object is taken from the result.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import io

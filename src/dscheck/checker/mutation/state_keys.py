@@ -9,8 +9,6 @@ may keep different ones, so states are then compared by their views. And a monit
 own search understands; see `_translate_monitor`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from itertools import compress
 from typing import Any, NamedTuple

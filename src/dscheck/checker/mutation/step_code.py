@@ -6,8 +6,6 @@ anything, so the result does not depend on the model's size. It may include too 
 never runs is reported as unchanged.
 """
 
-from __future__ import annotations
-
 from functools import _lru_cache_wrapper, cached_property
 from inspect import unwrap
 from types import FunctionType

@@ -18,8 +18,6 @@ One `DirectRun` serves steps and properties alike. So the search passes each ste
 which marks the time in which it runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sized
 from numbers import Real
 from typing import Any

@@ -13,8 +13,6 @@ A mutant may have infinitely many states, so its limits are multiples of what th
 state graphs, as after a symbolic search, only the numbers of states are compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -9,8 +9,6 @@ The decorators only mark a method; the checker calls it. A failed `require` ends
 `Disabled`. For `choose`, the checker calls the method again for each option.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Literal, overload
 

@@ -11,8 +11,6 @@ another object from them. It runs no code of the user's class:
 True
 """
 
-from __future__ import annotations
-
 import gc
 from _thread import LockType, RLock, allocate_lock
 from abc import ABC, abstractmethod

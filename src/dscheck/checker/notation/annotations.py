@@ -16,8 +16,6 @@ A name that is imported under `if TYPE_CHECKING` becomes an `UnknownType`. That 
 model needs the values of the type, and `require_known` reports it there.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

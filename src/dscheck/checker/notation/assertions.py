@@ -10,8 +10,6 @@ A failed assert makes the property false. A method that returns None has either 
 `all(...)`, and an `if` around one is an implication. No statement may discard what could be a condition.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator
 from inspect import unwrap

@@ -18,8 +18,6 @@ The parameters of most kinds are quantified: they range over all values of their
     MONITORED   have at most one parameter
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import is_dataclass, replace

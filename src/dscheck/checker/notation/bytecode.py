@@ -12,8 +12,6 @@ On a Python whose bytecode is not known (common/interpreter.py), no function her
     give a proxy Python's meaning          read from the source; without source, the model gets no proxies
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import sys

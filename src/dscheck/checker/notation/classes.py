@@ -9,8 +9,6 @@ help of an adapter (adapters.py). Their code may depend on identity without usin
 to each other. So a value with an object records which of its containers are one.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable

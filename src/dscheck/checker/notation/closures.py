@@ -9,8 +9,6 @@ a loop then sees the last value of the loop's variable. A *frozen* copy keeps th
 ([2, 2], [1, 2])
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from contextlib import suppress
 from types import CellType, FunctionType, MethodType

@@ -8,8 +8,6 @@
 Names are not resolved, so `count` stands for every function of that name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import takewhile
 from types import CodeType, FunctionType

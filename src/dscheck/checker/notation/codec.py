@@ -10,8 +10,6 @@ gets built-in objects again:
 The engine does the work (engine/bindings/src/values/). This module supplies its callbacks.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict
 from collections.abc import Callable, Hashable
 from typing import Any, Final, NoReturn, Self

@@ -9,8 +9,6 @@ that can be false (`is_met`):
     require(s.up for s in servers)      rejected: a generator is always true
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Iterator, Sized
 from typing import Any
 

@@ -8,8 +8,6 @@ attribute change, and would reuse outdated results. So in an action:
     self.servers.append(s)      raises ModelError, since the list from `setup` has become a `ReadOnlyList`
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping
 from contextlib import suppress
 from copy import deepcopy

@@ -9,8 +9,6 @@ subclass, with the values as ordinary attributes (`copy_node`). A state can refe
 a snapshot that is stored in a variable or a message is replaced by its node (`restore_nodes`).
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from copy import deepcopy

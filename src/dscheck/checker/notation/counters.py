@@ -11,8 +11,6 @@ offset 1. The assignment passes that to `replaced_by`, and the run keeps the res
 the method has ended, the run calls `prepare_write`, and then the returned function, which adds 1 blindly.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -12,8 +12,6 @@ Reading such a variable returns a `TrackedDict`, which observes as little as it 
 A parameter `name` is a key of the dict, except in `_operator` and `__getattr__`.
 """
 
-from __future__ import annotations
-
 import operator
 import sys
 from collections import Counter, defaultdict

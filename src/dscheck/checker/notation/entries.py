@@ -21,8 +21,6 @@ For `d = {"a": 1, "b": 2}`:
 `prepare_write` then finds two changes: `ABSENT` for "a", and `(3,)` for "c".
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from typing import Any, Final

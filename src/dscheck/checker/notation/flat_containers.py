@@ -5,8 +5,6 @@ that. It then needs no commit: an instance attribute hides its descriptor, and i
 returned. A run that turns out otherwise raises `NeedsProxies`, and is repeated.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from abc import ABC, abstractmethod

@@ -11,8 +11,6 @@ Some mistakes raise nothing in Python: a formula on a line of its own is dropped
 just `f`. These are found in the method's source text.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import textwrap

@@ -14,8 +14,6 @@ In this file, `caller` is always the operator as the user wrote it, for error me
 `always`, `eventually` and their combinations are also decorators, and are defined in properties.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from inspect import ismethod

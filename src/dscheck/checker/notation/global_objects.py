@@ -11,8 +11,6 @@ starts again, with the stored globals in `Precision.globals`. These are *kept*: 
 contents in its `Links` (real_objects.py), and each run fills the real objects with that, and restores them.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

@@ -7,8 +7,6 @@ A sequential specification may keep an argument in its state, which must be immu
 (True, True)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Hashable
 from typing import Any, Self

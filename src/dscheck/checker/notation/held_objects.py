@@ -18,8 +18,6 @@ A container may end up in two places, and the next state then has two copies. Th
 layout's `Sharing`, with the containers that were changed, which finds out whether it can matter.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self

@@ -22,8 +22,6 @@ The base classes of nodes, their copies and hashable containers are defined here
 recognise them without importing their modules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Hashable
 from dataclasses import dataclass
 from enum import Enum, Flag

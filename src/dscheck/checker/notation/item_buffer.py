@@ -8,8 +8,6 @@ Along a log, a list may have a million items, of which a step uses a few at its 
 thawed item by item, for as long as the method only indexes it, appends to it or pops from it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._engine import Packed

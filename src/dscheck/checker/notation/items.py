@@ -5,8 +5,6 @@
 ('a', ['b'])
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass

@@ -13,8 +13,6 @@ That gives Python's result unless the method depends on the order. To find out, 
 ['c', 'b', 'a']
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence

@@ -14,8 +14,6 @@ precision adds places for the order of a table's keys, and for the containers th
 The first run of `setup` uses a `DraftLayout`, since the real one can be built only when all nodes are known.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Container, Hashable, Iterable, Sequence
 from dataclasses import replace

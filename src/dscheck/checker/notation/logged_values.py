@@ -7,8 +7,6 @@
 The value is followed through arithmetic, formatting and the locals of one function.
 """
 
-from __future__ import annotations
-
 import ast
 import logging
 import sys

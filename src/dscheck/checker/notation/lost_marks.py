@@ -22,8 +22,6 @@ The first two cases above are found in the class, and the third in the syntax tr
 An override is ignored if the catalogue has since renamed the method. `find_renamed_methods` finds that.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import sys

@@ -10,8 +10,6 @@ A decorator returns the method itself, with a `Mark` as an attribute. `declared_
 [('always', 'Derived.safe')]
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@
 ['count', 'BONUS']
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from inspect import isfunction
 from types import CodeType

@@ -4,8 +4,6 @@ The order of a model's variables and actions decides how states are numbered and
 first, so it must be the same in every process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -9,8 +9,6 @@ A message with containers in its fields is sealed when it is sent: the network g
 ever sees, and each method that receives or lists it gets a copy of that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import MISSING, Field, FrozenInstanceError, dataclass, fields
 from functools import cached_property

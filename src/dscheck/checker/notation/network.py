@@ -6,8 +6,6 @@
 subclass. It holds no messages: its `in`, `len` and iteration each read from the current run.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace

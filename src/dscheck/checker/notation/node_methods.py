@@ -8,8 +8,6 @@ The function on the right is generated with source, in the module of the node's 
 model's code treat it as one that the user wrote, which calls a helper.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import keyword

@@ -4,8 +4,6 @@
 ['jobs', "jobs['a']", "jobs['a'][0]"]
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import defaultdict, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence

@@ -7,8 +7,6 @@ Each call passes an `Event` to the current run. The events along a path of the s
 these properties check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
 

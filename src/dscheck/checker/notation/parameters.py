@@ -1,7 +1,5 @@
 """Model parameters and fault budgets. Each is also a command-line option."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, Flag

@@ -8,8 +8,6 @@ Each split container has a `PartBuffer` for one run. It serves the proxy of a li
 and that of a dict as an `EntryBuffer` does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, MutableSequence
 from itertools import islice
 from typing import Any, Final, NoReturn

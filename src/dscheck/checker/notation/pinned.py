@@ -1,7 +1,5 @@
 """Regression figures of a model: its state counts, and the counterexample lengths of its mutants."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

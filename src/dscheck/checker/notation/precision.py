@@ -21,8 +21,6 @@ caller starts again with the same model at a higher precision:
 The precision only grows, so there are few such restarts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from operator import or_

@@ -10,8 +10,6 @@ A presentation gives the state of its node as *listings*, such as the rows of a 
 step has changed them. traces/listings.py calls it.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
 from importlib import import_module

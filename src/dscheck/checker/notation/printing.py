@@ -5,8 +5,6 @@ steps of a trace run once more, and theirs is kept. What `setup` prints goes to 
 The same holds for the records that `logging` would write to the terminal.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -15,8 +15,6 @@ servers s1 and s2:
 from a log, so the type must be plain data (`is_plain_data`).
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, deque
 from contextlib import suppress
 from dataclasses import fields, is_dataclass

@@ -14,8 +14,6 @@ Detection has two stages, because the second slows a run down:
 The hook also records where a process calls `time.sleep`, which is a mistake.
 """
 
-from __future__ import annotations
-
 import gc
 import random
 import sys

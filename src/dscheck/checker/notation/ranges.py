@@ -1,7 +1,5 @@
 """The values over which the parameters of a marked method range, from their annotations."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import reduce
 from inspect import Parameter, isfunction

@@ -12,8 +12,6 @@ from there. After `self.queue.append(job)` and `self.index[1] = job`:
     sharing   index[1] is queue[0]
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -12,8 +12,6 @@ the current run, which `running` sets:
 `setup`, `follow` and the tests have their own subclasses of `Run`, besides those of a search.
 """
 
-from __future__ import annotations
-
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence

@@ -12,8 +12,6 @@ That works for immutable items. As soon as a call involves a container, the prox
 reads the whole list, and forwards all further calls of the run to it.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Iterable, Iterator, MutableSequence

@@ -1,13 +1,12 @@
 """Adds the fix to Python's error for a method or keyword that a service does not have."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable
-from inspect import isfunction, signature
+from inspect import isfunction
 from typing import Any, Final
 
+from dscheck.common.annotations import read_signature
 from dscheck.common.spelling import similar_names
 from dscheck.common.user_frames import SERVICES, is_service_class
 
@@ -58,6 +57,6 @@ def _suggest_keyword(error: TypeError) -> str:
         if isfunction(method := getattr(vars(module).get(owner), name, None)):
             if (name, typed) == ("create_table", "rows"):
                 return 'for an initial row, call insert("table", id=1, ...) in setup'
-            _, *parameters = signature(method).parameters
+            _, *parameters = read_signature(method).parameters
             return f"its parameters are {', '.join(parameters)}" if parameters else "it has no parameters"
     return ""

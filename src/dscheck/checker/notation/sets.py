@@ -14,8 +14,6 @@ processes, and the order of observations must not.
 After `s.votes = new`, the variable holds a `TrackedSet` that forwards to the borrowed set `new`.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterable, Iterator, MutableSet, Set
 from typing import Any

@@ -10,8 +10,6 @@ choices. Every run must create the same nodes and ordinary attributes (those tha
 assignments and messages are one initial state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache

@@ -12,8 +12,6 @@ The place of a split value holds a marker. A run gets proxies for that (parts.py
 whole state finds the joined value there.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Hashable, Iterable, Iterator, MutableSequence, Sequence
 from dataclasses import dataclass, replace

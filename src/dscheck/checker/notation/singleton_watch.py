@@ -12,8 +12,6 @@ The audit of `is` (rules/audits/dict_order.py) finds the second case, by trying 
 such a constant and its copies are one value, as two equal lists are. The third is in global_objects.py.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress

@@ -8,8 +8,6 @@ The codec has no model at hand, so the register is that of the process. An objec
 leaves for good if a step changes it. singleton_watch.py decides both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The classes, scopes and names in a model's files, for code that examines a model without running it."""
 
-from __future__ import annotations
-
 import ast
 import linecache
 import sys

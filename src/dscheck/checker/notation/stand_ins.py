@@ -18,8 +18,6 @@ A plain set also differs from a `SortedSet` by its order, which must not count. 
 that is not replaced becomes a `HashOrderedSet`, which differs only by its class.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Container
 from contextvars import ContextVar

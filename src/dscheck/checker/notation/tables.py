@@ -12,8 +12,6 @@ The entries may be values, sets, lists, dicts or counters. One `EntryVariable` i
 takes the key as an argument. For dicts whose keys come and go, see dicts.py.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import (
     Hashable,

@@ -12,8 +12,6 @@ class, which satisfies `isinstance`, but `type` ignores that attribute. So while
 (True, None, False)
 """
 
-from __future__ import annotations
-
 import builtins
 from collections import Counter
 from collections.abc import Callable, Iterator, MappingView

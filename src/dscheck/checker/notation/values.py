@@ -18,8 +18,6 @@ The canonical order is a total order of all values that is the same in every pro
 [1, 2, 'a', 'b']
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import OrderedDict, defaultdict, deque

@@ -19,8 +19,6 @@ proxy. A direct run bypasses all this: the engine's `VariableBase` gives it buil
 Assignments of containers reach the state only when the method has returned; see held_objects.py.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Hashable, Iterable, Set

@@ -9,8 +9,6 @@ can end although both numbers grow forever. This module evaluates such methods t
 rules/reduction/quotient.py merges the states.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence, Set
 from dataclasses import dataclass, field

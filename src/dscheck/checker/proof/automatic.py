@@ -1,7 +1,5 @@
 """The phases of `prove` that need no lemma of the user's, and their shares of the limits."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from math import isinf

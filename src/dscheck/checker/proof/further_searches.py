@@ -1,7 +1,5 @@
 """The searches beside a proof: one at the given size, and those for a violation at another."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 

@@ -1,7 +1,5 @@
 """The parts of a proof's report about free parameters, inferred lemmas, and what has blocked them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

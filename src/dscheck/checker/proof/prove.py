@@ -6,8 +6,6 @@ user can offer guesses, and the proof keeps those that are inductive together.
 Only invariants are proved. The other properties are searched at the given size, as by `explore`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -10,8 +10,6 @@
 Each solver has its own Z3 context, so that one proof does not affect another.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Final
 
 import z3

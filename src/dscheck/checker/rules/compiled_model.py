@@ -4,8 +4,6 @@
 instance's decision tree. The subclass `System` decides which instances exist.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Hashable, Iterable, Iterator, Sequence

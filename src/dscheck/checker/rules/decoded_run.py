@@ -4,8 +4,6 @@ A tracked run gives numbers to the slots, views and values that it meets, and a 
 Real objects read more than proxies do. So these runs record no footprint, and number nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import TYPE_CHECKING, Any
 

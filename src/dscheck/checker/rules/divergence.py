@@ -4,8 +4,6 @@ Two runs of a method that have read the same values must go on in the same way. 
 where the other ended, they diverge.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck._engine import FIRST_MEMBER_LABEL

@@ -9,8 +9,6 @@ The declared variables get their state slots here. Messages, keys of dicts, and 
 annotation does not list get theirs when they first appear. For these, the value code 0 means "absent".
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 

@@ -8,8 +8,6 @@ Without a restart budget, `layout.up` is empty, and a crashed node continues at 
 duplicate messages are in instances.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """The method of an instance, as direct runs call it and the compiler translates it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

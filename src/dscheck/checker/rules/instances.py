@@ -13,8 +13,6 @@ exist from the start. A batch handler, which takes a tuple of messages, has one 
 chooses the batch as `choose` would.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -15,8 +15,6 @@ A loop that appends to a new list becomes a list comprehension. A generator expr
 iterable at once, unlike a generator function. So the caller must know that nothing changes before it is used.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from functools import lru_cache, partial

@@ -15,8 +15,6 @@ nothing: it is a write or a blind update. Value code 0 of a place means that it 
 the message, or the (source, destination) pair, that a place is for.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The phases among which `--profile` divides the CPU time of `explore`; see common/phases.py."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

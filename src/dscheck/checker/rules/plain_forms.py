@@ -7,8 +7,6 @@ If the new code is pure and raises nothing, the original has the same result. Th
 original does not. So the caller must check its purity, and leave every exception to the original.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import functools

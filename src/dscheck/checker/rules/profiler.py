@@ -9,8 +9,6 @@ For a sample of the runs, each observation is charged to the innermost line of t
 logarithm of its number of different results. `--profile` shows the totals.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

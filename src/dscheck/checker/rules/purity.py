@@ -6,8 +6,6 @@ in the model's code. A library function is impure unless it is in the table of P
 may return an iterator if its caller consumes that.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import sys

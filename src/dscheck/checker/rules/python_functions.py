@@ -9,8 +9,6 @@ A row is about plain data. A special method of an argument, and a function that 
 A method's receiver is its first argument. The tests compare each row with CPython.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import deque

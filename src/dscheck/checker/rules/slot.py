@@ -20,8 +20,6 @@ The result of an observation is a small integer too. It is one of these:
 The classes here report each new value and view result to the engine.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

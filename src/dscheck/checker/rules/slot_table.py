@@ -12,8 +12,6 @@ A place is first declared, with the value that has code 0. It gets its slot when
 A place is a member of its collections while its slot is not 0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 

@@ -10,8 +10,6 @@ The base class `CompiledModel` makes the runs. This subclass selects the instanc
 symmetry reduction and the audits.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager

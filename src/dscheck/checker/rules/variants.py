@@ -1,7 +1,5 @@
 """Copies of a user's function with another body, for conjunctions/ and members/."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from types import FunctionType

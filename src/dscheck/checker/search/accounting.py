@@ -4,8 +4,6 @@ For example, a model with `losses=0` gets the assumption "no losses", and a sear
 other properties as left out. The doubts come from reports/caveats.py, lint/ and the audits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 

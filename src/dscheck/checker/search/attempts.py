@@ -10,8 +10,6 @@ Each attempt is an `Exploration`. In five cases the search is repeated:
 * The journal of a checkpoint that another version wrote does not replay; see checkpoint.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial

@@ -12,8 +12,6 @@ Their samples share one allowance of work with the second search (rules/audits/a
 out or open goes into the account.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import replace

@@ -7,8 +7,6 @@
 This module decides how much they walk, by the work of forecast.py. `paused_walks` takes the walks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

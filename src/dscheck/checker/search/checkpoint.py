@@ -17,8 +17,6 @@ or `coverage`, which decide how values are numbered. The search then starts agai
 files are kept. After a further upgrade, `restarted` can have such a subfolder too.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Iterator

@@ -14,8 +14,6 @@ engine's path is used as it is.
 Each restricted copy is a new `System`, with its own numbers for trees, state slots and values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar

@@ -10,8 +10,6 @@
 A limit or Ctrl-C may end any of the first four phases.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress

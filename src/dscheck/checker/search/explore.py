@@ -4,8 +4,6 @@ It starts the attempts of each engine (attempts.py). With `keep_going`, it does 
 violation; see keep_going.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace

@@ -4,8 +4,6 @@
 every machine. Forecasts are meant to be too low, since they justify work besides the search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import exp, inf, log
 from typing import TYPE_CHECKING, Final, NamedTuple

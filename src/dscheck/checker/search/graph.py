@@ -1,7 +1,5 @@
 """Export of the state graph of a small model to networkx."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final
 

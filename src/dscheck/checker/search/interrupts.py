@@ -1,7 +1,5 @@
 """`raise_on_interrupt`: raises KeyboardInterrupt after a search or proof has handled Ctrl-C."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from dscheck.checker.search.outcome import ModelOutcome

@@ -8,8 +8,6 @@ A report prints it in its row `repeat`, with only the arguments that differ from
 The second form is for a search that the command line cannot express, as of a class in a notebook.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterator, Mapping

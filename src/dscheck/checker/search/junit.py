@@ -1,7 +1,5 @@
 """Export of a result as JUnit XML, with one test case per property."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

@@ -14,8 +14,6 @@ and a deadlock or a lasso in that state might not be real. An exception in a pro
 property.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds a call of a model's method that does not return. The search reports no progress meanwhile."""
 
-from __future__ import annotations
-
 import signal
 from _thread import interrupt_main
 from itertools import takewhile

@@ -8,8 +8,6 @@ The same goes for a model that may apply `is` to shared containers. Unless the m
 an order or sharing, the second search gets only what the audits have left of their allowance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from math import inf

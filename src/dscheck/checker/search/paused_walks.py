@@ -4,8 +4,6 @@ They must not affect that search. So they have their own instance of the model, 
 are undone. If the model is refused in a state that only they have reached, they stop and say so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The verdict on a single property, as a search with `keep_going` reports it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

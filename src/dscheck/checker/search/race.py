@@ -7,8 +7,6 @@ The loser is stopped in two stages. First its progress callback raises KeyboardI
 progress report, as in an endless loop of the model, that exception is raised in its thread from outside.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import copy_context
 from dataclasses import replace

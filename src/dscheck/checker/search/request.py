@@ -4,8 +4,6 @@ In `explore("raft", nodes=3, depth=12)`, `nodes` is a parameter of the model and
 search. `model_parameters_first` separates the two.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import wraps

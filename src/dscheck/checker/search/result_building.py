@@ -1,8 +1,6 @@
 """Builds the `Result` of a search from the engine's report: its counterexample, statistics, doubts and
 verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace

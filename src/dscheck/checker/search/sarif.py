@@ -3,8 +3,6 @@
 SARIF's own "results" are called entries here. The steps of a counterexample become a code flow.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote

@@ -15,8 +15,6 @@ The other tests are limited, also by the allowance of all audits (rules/audits/a
 remains an assumption. The search without the view is called `unmerged`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import takewhile

@@ -4,8 +4,6 @@ They go deeper than the user has asked for. There, a value that doubles in each 
 step may not return. No count shows that, so this guard reads the CPU time, and is named in the report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from math import inf

@@ -18,8 +18,6 @@ The `stop` of an exploration, which takes a range of walks with one cache, is on
     any other    a violation, Ctrl-C, or a limit such as "time" or "memory"
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

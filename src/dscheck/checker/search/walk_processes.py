@@ -6,8 +6,6 @@ the parent sets `should_stop` there. A child sees that at its next progress repo
 KeyboardInterrupt in its search, which then returns the walks that it has taken.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
 from mmap import mmap

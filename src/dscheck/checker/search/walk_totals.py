@@ -4,8 +4,6 @@ If the walks 0 to 99 took 700 transitions and saw 500 states, and the walks 100 
 the total has 200 walks, 1,500 transitions, and at least 600 states. `walk_parts` explains the parts.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -9,8 +9,6 @@ use, a `WalkExploration` stops with "states". Walks are *bound by Python* if dir
 of their time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import replace
 from itertools import pairwise

@@ -5,8 +5,6 @@ is the coordinator, and proceeds in rounds. In each, it sends every worker a com
 states (`send`). The workers then pass the successors to their owners, and return the new ones (`exchange`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """What is known about one position: its steps, its properties, and its violations as `explore` sees them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 

@@ -4,8 +4,6 @@ It is the breadth-first search of `explore`, with its limits and audits, in a sy
 nothing of the steps that led to the position, so it leaves out the liveness properties that depend on those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final

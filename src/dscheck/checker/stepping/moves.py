@@ -3,8 +3,6 @@
 Each combination of the options of `choose` is a step of its own, as in a search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice

@@ -7,8 +7,6 @@ Each position remembers the child that was visited last. Taking `write(c1)` agai
 therefore brings back the whole first line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property

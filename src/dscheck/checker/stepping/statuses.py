@@ -9,8 +9,6 @@ A liveness property is violated only with a counterexample: one that was loaded 
 refutes a formula, or a fair cycle that the user has closed. Staying in the last state is such a cycle too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial

@@ -8,8 +8,6 @@
 The values are Python source text, so that a stored trace needs no model. Other text is shown whole.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Mapping

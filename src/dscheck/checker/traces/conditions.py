@@ -4,8 +4,6 @@ If `j` is the model's node j1, then `lambda: j.done` is described as `j1.done`, 
 (("j1.done", "False"),).
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

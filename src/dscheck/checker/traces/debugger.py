@@ -3,8 +3,6 @@
 The run leaves no footprint, so reading or assigning a variable at the prompt does not affect the model.
 """
 
-from __future__ import annotations
-
 import sys
 from bdb import BdbQuit
 from collections.abc import Collection, Sequence

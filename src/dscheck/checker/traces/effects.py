@@ -7,8 +7,6 @@ such effects:
 (True, False)
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Container

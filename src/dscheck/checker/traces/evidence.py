@@ -1,7 +1,5 @@
 """Builds a `Finding` from a violation that the engine reports, by evaluating the property again in Python."""
 
-from __future__ import annotations
-
 import traceback
 from dataclasses import replace
 from typing import TYPE_CHECKING

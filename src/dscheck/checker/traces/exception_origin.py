@@ -6,8 +6,6 @@
 A state keeps no traceback, so the steps since which the process has held the exception are run again.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from contextlib import suppress

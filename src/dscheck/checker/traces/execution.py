@@ -3,8 +3,6 @@
 The step is run again under a trace function.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import sys

@@ -14,8 +14,6 @@ question. Without source code, the explanation is empty. A condition with side e
 values.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Iterator

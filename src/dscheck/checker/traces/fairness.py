@@ -5,8 +5,6 @@ fairness of `grant` excludes the lasso. If it is enabled only in some, only stro
 step does not count as enabled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple

@@ -1,7 +1,5 @@
 """Findings: a violated property or an exception of the model, with its explanation, as plain data."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field

@@ -14,8 +14,6 @@ So `always(implies(...))` is false, and `explain` follows it down: to position 1
 there, and to the conclusion that is false.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 The engine keeps only states, so each step is run again to get its choices and messages.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@
 If `lapsed` changes, a trace shows that variable with `format_completely`, even if `user` changes too.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import Any

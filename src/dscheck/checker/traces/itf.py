@@ -11,8 +11,6 @@ the two variables that Quint writes for model-based tests. After `read(c1)`, a s
      "mbt::nondetPicks": {"c": "c1"}}
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final

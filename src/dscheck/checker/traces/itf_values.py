@@ -11,8 +11,6 @@ becomes `#unserializable`:
     {'#unserializable': '0.5'}
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass

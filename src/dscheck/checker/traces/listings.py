@@ -1,7 +1,5 @@
 """Reads the listings of services, and their changes in a step; see notation/presentation.py."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 

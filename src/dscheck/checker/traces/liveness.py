@@ -5,8 +5,6 @@ from which the goal is unreachable. Under a @view, a cycle may end in a state th
 in the view.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

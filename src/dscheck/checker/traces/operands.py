@@ -7,8 +7,6 @@
 An operand is left out if it was skipped by `and`, `or` or `if`, if it raises, or if it has a side effect.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

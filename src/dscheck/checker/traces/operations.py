@@ -6,8 +6,6 @@ The source of such a property would explain nothing, so the finding lists the op
     possible states before step 5: 'A'
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

@@ -9,8 +9,6 @@ state slot that the other writes. Here a reads slot 0, b does something unrelate
     ['a', 'a', 'b']
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 A *location* is the position of a process and the sites of its running helpers, whatever their locals are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple, Self

@@ -1,7 +1,5 @@
 """Adds to the steps of a model with processes what they did: their source, their calls and their nodes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

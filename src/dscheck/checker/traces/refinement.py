@@ -7,8 +7,6 @@ these guards fail:
 TransactionCommit.commit(p1) requires not self.working
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice

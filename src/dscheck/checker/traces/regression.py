@@ -12,8 +12,6 @@ The test takes the steps of the counterexample by their labels:
         assert outcome.finding is None, str(outcome)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -4,8 +4,6 @@ Each saved step is found by its label, and is taken with the saved picks. Saved 
 current ones are reported, but do not stop a replay.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ A search would report the first violation that it meets, which may be of another
 for the saved one only, so each kind of finding has its own check here.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

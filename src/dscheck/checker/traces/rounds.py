@@ -19,8 +19,6 @@ rounds, and their count may grow from one outer round to the next.
 3. The rounds of each node on its own, for a trace that interleaves them at random, as a random walk does.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from itertools import accumulate, groupby, pairwise

@@ -1,7 +1,5 @@
 """Read and validate the counterexample in a result that `explore --json` or `prove --json` has saved."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final

@@ -4,8 +4,6 @@ A second evaluation need not give the values of the first: `stack.pop()` has cha
 generator is exhausted. `Scope.evaluate` refuses such expressions.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

@@ -12,8 +12,6 @@ these steps:
 A blind update such as `x += 1` has no recorded read, but depends on the old x, so x stays needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING

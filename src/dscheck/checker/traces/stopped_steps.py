@@ -4,8 +4,6 @@ The step is run again, and explained while that run is still the current one. So
 failing line, after whatever the step has assigned before it.
 """
 
-from __future__ import annotations
-
 import linecache
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The finding that a process can never go on, and its test in a replay. search/lint/stuck.py finds it."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final

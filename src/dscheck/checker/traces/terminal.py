@@ -11,8 +11,6 @@ A message that a step sends has "+", and one that leaves the network "-". Steps 
 violation does not depend get the text style "note", which fades them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, groupby, islice, repeat
 from operator import attrgetter

@@ -11,8 +11,6 @@ can be stored as JSON and read again. A change of a large value prints only the 
     next[s2]: 1 => 2
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import asdict, astuple, dataclass, field, replace

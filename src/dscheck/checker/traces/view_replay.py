@@ -5,8 +5,6 @@ from 0 to 1. That loop is a counterexample only if the real model, with whole st
 forever. This cannot be proved, but `ViewReplay.repeats` tries it for many rounds.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ the implementation's state, which must match the model's. Random walks follow. W
 are written to files instead, for another test driver.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The `convert` command: read a history in any format, and write it in another."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory

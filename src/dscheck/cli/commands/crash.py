@@ -1,7 +1,5 @@
 """The `crash` command: check a command's files after a kill, a power loss or a full disk at any point."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The `explore` command: check a model's properties, and print the result with advice on what to try next."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace

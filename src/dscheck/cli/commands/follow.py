@@ -1,7 +1,5 @@
 """The `follow` command: check that a log is a run of a model (trace validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path

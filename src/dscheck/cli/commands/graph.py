@@ -1,7 +1,5 @@
 """The `graph` command: draw all states and transitions of a small model."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

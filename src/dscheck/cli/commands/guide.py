@@ -1,7 +1,5 @@
 """The `guide` command: print a page or a section of the manual, or search it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

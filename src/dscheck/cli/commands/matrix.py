@@ -10,8 +10,6 @@ The exit code comes from the sum of the cells' accounts, so an anomaly that a le
 of the command.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from itertools import groupby, product, tee

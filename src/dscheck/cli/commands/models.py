@@ -1,7 +1,5 @@
 """The `models` command: list the catalogue, search it, or describe a model from its docstrings."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from typing import Final

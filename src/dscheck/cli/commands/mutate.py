@@ -1,7 +1,5 @@
 """The `mutate` command: mutation testing, which shows whether a model's properties would notice a bug."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The `new` command: write a skeleton or a copy of a catalogue model, with a class named after the file."""
 
-from __future__ import annotations
-
 import io
 import keyword
 import tokenize

@@ -1,7 +1,5 @@
 """The `prove` command: prove a model's invariants by induction."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ the same servers run many times in simulated time, and every run is checked. Som
 only.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace

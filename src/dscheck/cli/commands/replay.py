@@ -5,8 +5,6 @@
 * The folder of a real run: `record` is called again with the same faults.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from contextlib import suppress

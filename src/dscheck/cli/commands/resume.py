@@ -4,8 +4,6 @@ The checkpoint has the working directory and the arguments of the original comma
 again there, with the new options appended, so that they override the stored ones.
 """
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from pathlib import Path

@@ -7,8 +7,6 @@ equivalent:
     dscheck simulate test -w lin-kv --node-count 3 --nemesis partition --bin ./node
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """The `skill` command: copy the instructions for coding assistants into a project."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

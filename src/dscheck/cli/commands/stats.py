@@ -1,7 +1,5 @@
 """The `stats` command: describe a history, without checking it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The `step` command: serve a page in which the user chooses the steps of a model."""
 
-from __future__ import annotations
-
 import webbrowser
 from collections.abc import Mapping
 from contextlib import suppress

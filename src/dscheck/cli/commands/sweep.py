@@ -4,8 +4,6 @@ Each parameter of the named models becomes an option that takes a list. So `--no
 six searches, each of which is a cell of the resulting table.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final

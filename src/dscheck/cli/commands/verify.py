@@ -4,8 +4,6 @@ It rejects misspelt names before the history is read, and adds advice after the 
 a table may have been misread, and to use `--disk` if memory ran out.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import fields, replace

@@ -1,7 +1,5 @@
 """What `dscheck guide` searches: sections, Python names, the catalogue's models, and options."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Ranks entries for a question, with the BM25 of SQLite's full-text search."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterable, Sequence
 from contextlib import closing

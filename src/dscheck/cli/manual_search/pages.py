@@ -4,8 +4,6 @@
 ['', 'leases-and-tick']
 """
 
-from __future__ import annotations
-
 import inspect
 import pydoc
 import re

@@ -8,8 +8,6 @@ A phrase consists only of letters, digits and spaces, so nothing that a user typ
 ['p', 'q', 'p q', 'leads to']
 """
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 from typing import Final

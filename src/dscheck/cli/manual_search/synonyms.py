@@ -4,8 +4,6 @@ A term that a section already has needs no place here. Nor does one in the keywo
 of a link to the section, or in a row of from-tla.md with such a link.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 SYNONYMS: Final = {

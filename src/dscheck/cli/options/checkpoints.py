@@ -4,8 +4,6 @@
 directory. The search itself writes `saved/search.json` and its work, also if it is started from Python.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator, Sequence

@@ -7,8 +7,6 @@
 into the option `--time T`, which the help lists under "Limits", and which parses `5m` as 300 seconds.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import fields

@@ -3,8 +3,6 @@
 Completion never runs user code: a model file is parsed, not imported.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from glob import escape, iglob

@@ -7,8 +7,6 @@ guesses about the log:
     dscheck verify app.log --mapping app_mapping.py
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -3,8 +3,6 @@
 If `--length` declares the `Case` `{"walks": False}`, the text is "--length has no effect without --walks".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ In `dscheck explore raft --nodes 5`, the option `--nodes` exists only because `r
 click parse. The command gets the class from `get_model`, and the values from `pop_model_params`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from inspect import cleandoc
 from itertools import pairwise

@@ -8,8 +8,6 @@ The exceptions are the reserved flags, such as `--depth`, which a command has ha
 They always belong to dscheck.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from copy import copy
 from itertools import zip_longest

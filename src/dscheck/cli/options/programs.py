@@ -1,7 +1,5 @@
 """The options of every command that starts a program under test."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from typing import Any

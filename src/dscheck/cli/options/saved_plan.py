@@ -6,8 +6,6 @@ options from its plan:
     dscheck record redis --plan redis-cas-1 --clients 2
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 

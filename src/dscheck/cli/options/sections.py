@@ -1,7 +1,5 @@
 """Commands whose help shows their options under headings, and that list the options without effect."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The values of `record --setting`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import click

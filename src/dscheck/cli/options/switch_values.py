@@ -7,8 +7,6 @@ value: write --early-ack or --no-early-ack".
 A command that succeeds is not affected, because the word may really be the name of a file or a program.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

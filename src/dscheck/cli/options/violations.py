@@ -1,7 +1,5 @@
 """The option `--violation`, which selects one counterexample in a result of `explore --keep-going`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Writing to standard output and standard error, with colours and word wrap on a terminal."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Each takes the result of `explore` or `replay`, and returns None if that has no trace.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck.checker.traces import itf

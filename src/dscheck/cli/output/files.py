@@ -5,8 +5,6 @@ a loss. `check_output_path` refuses a path that is an input of the command. `che
 existing file that does not look like an earlier output of the same option, unless `--force` is given.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Iterator

@@ -11,8 +11,6 @@ A command declares its formats once, and uses that object three times:
         _outputs.write(result, files)
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import import_module

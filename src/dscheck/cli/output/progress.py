@@ -6,8 +6,6 @@ On a terminal, it is updated in place and erased at the end. In a pipe or a log 
 then.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping

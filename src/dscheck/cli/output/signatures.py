@@ -11,8 +11,6 @@ The patterns also match what earlier releases wrote. So when a writer changes, a
 old one.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

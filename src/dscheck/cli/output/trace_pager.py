@@ -1,7 +1,5 @@
 """Shows a replayed trace one step at a time, for `replay --step`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from typing import Final

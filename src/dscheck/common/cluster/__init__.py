@@ -7,8 +7,6 @@
 Tasks, actors and futures are as in Ray, whose head is the node that coordinates the others.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext
 from importlib.util import find_spec
 

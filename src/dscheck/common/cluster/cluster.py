@@ -9,8 +9,6 @@ actor returns a future at once, and `gather` waits for the results:
 [2, 2]
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 

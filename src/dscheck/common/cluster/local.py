@@ -4,8 +4,6 @@
 tests/product/cluster/test_local.py traces the system calls of all processes to check the result.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Every wait polls, so that it notices Ctrl-C and the loss of the head.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import signal

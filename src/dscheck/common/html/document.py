@@ -1,7 +1,5 @@
 """The template of a self-contained HTML page, with light, dark and print styles."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from html import escape

@@ -1,7 +1,5 @@
 """The style and shapes that all sequence diagrams share."""
 
-from __future__ import annotations
-
 from dscheck.common.html.document import asset
 from dscheck.common.html.svg import element, text, text_width
 

@@ -1,7 +1,5 @@
 """Builders of SVG and HTML elements as strings."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import Final
 

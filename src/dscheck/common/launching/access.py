@@ -4,8 +4,6 @@
 {'MODE': 'fast'}
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -9,8 +9,6 @@ There are two mechanisms. Either suffices, and both are used where Linux allows 
 This guards against mistakes. A hostile program could still ask a daemon of the user's to write for it.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -4,8 +4,6 @@ A home has links to the entries of the user's, so new files are private, and wri
 project is a copy, but only up to a size. Its other entries are such links.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections import deque

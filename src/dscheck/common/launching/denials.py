@@ -8,8 +8,6 @@ Linux does not report such a write to dscheck, unless the program runs in simula
 ''
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

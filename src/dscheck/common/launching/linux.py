@@ -1,7 +1,5 @@
 """The calls of Linux that Python lacks. Each raises OSError."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 from functools import cache

@@ -6,8 +6,6 @@ with the address 0.0.0.0 or :: drop every packet that has not come through the l
 this computer all have, whichever of its addresses they name. A socket with any other address stays as it is.
 """
 
-from __future__ import annotations
-
 import _socket  # `socket` is slow to import
 import ctypes
 import os

@@ -9,8 +9,6 @@ The programs of one sandbox share its views, whose changes last until `close`. W
 one joins its namespaces, because two overlays must not use one upper layer at the same time.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import site

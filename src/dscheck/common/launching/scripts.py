@@ -1,7 +1,5 @@
 """Starts one of dscheck's modules in a bare interpreter, which is much faster than importing dscheck."""
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Final

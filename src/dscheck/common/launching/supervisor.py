@@ -18,8 +18,6 @@ first. Its exit status is the program's, as a shell reports it.
 process can leave with `setsid`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

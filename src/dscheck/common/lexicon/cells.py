@@ -4,8 +4,6 @@ In a column of values, `True` and `true` may be different values, so the first l
 others are for columns such as a flag or a status, whose cells are put in lower case first.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.words import word_set

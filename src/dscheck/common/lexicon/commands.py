@@ -8,8 +8,6 @@ A function is dscheck's own name for an operation of a data type, such as `put`.
 that a log uses for it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.times import END_WORDS, START_WORDS

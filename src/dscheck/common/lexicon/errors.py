@@ -14,8 +14,6 @@ The numbers in the patterns are status codes:
     SQLSTATE   02000 no data, 23505 unique violation, 40001 serialization failure, 40P01 deadlock
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The fields of the input and output structs that users of Porcupine write, as normalised names."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.words import word_set

@@ -4,8 +4,6 @@ The header `TenantID` has the words `tenant` and `id`. The first is in `SCOPE_WO
 namespace of keys. A word is only a hint: it may be in several lists, and the readers also examine the cells.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.times import DURATION_WORDS

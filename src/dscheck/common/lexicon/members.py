@@ -5,8 +5,6 @@
 lists recognise the fields that depend on how calls overlap by the words in their names.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -5,8 +5,6 @@ shows what the real function would do, so any difference fails, except for the f
 the test's own set-up identify together. A word that some service uses for an effect does not belong here.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.words import word_set

@@ -5,8 +5,6 @@ still a plain write, whereas after `set(k, 1, ttl=5)` the key may vanish. `captu
 classifies each such option with these lists.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.headers import CONDITION_WORDS, EXPIRY_WORDS

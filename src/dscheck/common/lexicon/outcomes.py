@@ -4,8 +4,6 @@ The header says how to read the cells: 1 means success under `acked`, but failur
 `rc` success is 0. A status such as `ok`, `aborted` or `timeout` has its meaning under any header.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.cells import PLACEHOLDERS, TRUE_CELLS

@@ -5,8 +5,6 @@ becomes `clientid`, which is listed for the role `process`. The option `--column
 lists.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.times import TTL_UNITS

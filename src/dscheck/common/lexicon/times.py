@@ -1,7 +1,5 @@
 """The words in the names of times, durations and their units, and in dates."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.lexicon.words import word_set

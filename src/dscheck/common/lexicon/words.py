@@ -1,7 +1,5 @@
 """Normalise names and cells, so that they can be looked up in the lexicon."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

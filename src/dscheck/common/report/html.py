@@ -1,7 +1,5 @@
 """The HTML back end: a report as a self-contained page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from html import escape
 from typing import Any, Final

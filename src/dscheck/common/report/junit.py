@@ -1,7 +1,5 @@
 """The JUnit XML back end: a suite of test cases, as continuous integration services read it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 from xml.etree.ElementTree import Element, SubElement, indent, tostring

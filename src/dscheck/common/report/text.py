@@ -3,8 +3,6 @@
 Each paragraph, fact and table row is one `Line`, which the console wraps to its width.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

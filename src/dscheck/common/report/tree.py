@@ -9,8 +9,6 @@ All strings are plain text, which the back ends escape. Only `Figure.draw` retur
 content is left out, so callers need not test for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ If all reads failed, `has_successful_read` is false, and `list_doubts` returns "
 succeeded".
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, fields
 from typing import Final
 

@@ -3,8 +3,6 @@
 Only its `pure` functions are known to change nothing.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Final
 

@@ -4,8 +4,6 @@ In `write(x, 1), read(y) -> nil, read(x) failed`, they could not: no successful 
 key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final, NamedTuple

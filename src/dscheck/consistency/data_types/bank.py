@@ -1,7 +1,5 @@
 """How a bank is checked. Each call is a transaction, and its checker is `isolation.bank`."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.consistency.definitions.isolation_levels import BANK_LEVELS

@@ -7,8 +7,6 @@ revision of the store. It is first taken for the new value, if the counter can h
 violation, `recheck` tries the other meanings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

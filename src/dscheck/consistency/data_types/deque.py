@@ -1,7 +1,5 @@
 """How a deque is checked."""
 
-from __future__ import annotations
-
 from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.specifications.stack import Deque
 

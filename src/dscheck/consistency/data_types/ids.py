@@ -1,7 +1,5 @@
 """How generators of unique or increasing ids are checked."""
 
-from __future__ import annotations
-
 from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.linearizability.near_linear.unique_ids import IdAlgorithm
 from dscheck.consistency.type_interface.data_type import DataType, MinimalTest

@@ -5,8 +5,6 @@ was only guessed, such a history is also checked as a `reentrant-lock`. Converse
 process violates only an `owned-lock`.
 """
 
-from __future__ import annotations
-
 from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.interpretation.locks import describe_foreign_release, is_acquired_again
 from dscheck.consistency.linearizability.near_linear import sets_and_locks

@@ -7,8 +7,6 @@ A `send` appends a record and returns its offset, a `poll` returns records, and 
 offsets, which `committed` returns. A `txn` has a list of sends and polls.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

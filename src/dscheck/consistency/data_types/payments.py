@@ -9,8 +9,6 @@ receipts for one id mean that it was charged twice:
 So the results count as receipts if there are several payments (ids), and no two of them share a result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ be wrong. A violation therefore counts only if the other types have one too. A p
 results distinguish it from a faulty queue: see `StackType.find_faulty_rival`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Final

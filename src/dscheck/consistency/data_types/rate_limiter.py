@@ -1,7 +1,5 @@
 """How a rate limiter is checked."""
 
-from __future__ import annotations
-
 from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.specifications.rate_limiter import RateLimiter
 

@@ -4,8 +4,6 @@ A store differs from a register in two ways: its `delete` may report whether the
 may return "" for an absent key.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.consistency.interpretation.delete_results import interpret_deletes

@@ -1,7 +1,5 @@
 """How a set is checked. The checker of its session levels is `sessions.sets`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """How a sorted set is checked."""
 
-from __future__ import annotations
-
 from dscheck.consistency.type_interface.data_type import DataType
 from dscheck.specifications.sorted_set import SortedSet
 

@@ -1,7 +1,5 @@
 """How transactions on lists and registers are checked. Their checkers are those of the isolation levels."""
 
-from __future__ import annotations
-
 from dscheck.consistency.type_interface.data_type import DataType, MinimalTest
 
 

@@ -1,7 +1,5 @@
 """How a store with versions, expiry and watches is checked. Its checker is in the engine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

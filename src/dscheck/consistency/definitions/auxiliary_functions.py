@@ -1,7 +1,5 @@
 """Functions that no data type declares, such as `ack` and `ping`. None of them adds or delivers data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from dscheck.common.lexicon.commands import ACK_COMMANDS, AUXILIARY_COMMANDS, SETTLING_COMMANDS

@@ -8,8 +8,6 @@ BoundedLevel(name='bounded-staleness', versions=2, time=100000000)
 'eventual:t=5s'
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from fractions import Fraction

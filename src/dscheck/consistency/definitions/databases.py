@@ -7,8 +7,6 @@ terms of locks. Each entry follows the vendor's manual and cites the page by tit
 ('snapshot-isolation', 'read-committed')
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final

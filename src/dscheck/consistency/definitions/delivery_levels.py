@@ -1,7 +1,5 @@
 """The delivery guarantees of queues and logs. `deliveries` checks them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}

@@ -15,8 +15,6 @@ occurs. A variant forbids the shapes of its base, also with the edges of its ord
 ('strong-repeatable-read', 'strong-snapshot-isolation', 'strong-session-serializable')
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from enum import StrEnum

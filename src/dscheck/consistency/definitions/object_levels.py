@@ -1,7 +1,5 @@
 """The levels that order all operations on objects. `linearizability` checks them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 LEVELS: Final = ("linearizable", "sequentially-consistent", "coherent")

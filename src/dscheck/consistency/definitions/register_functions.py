@@ -1,7 +1,5 @@
 """The names of the functions of registers and key-value stores, by what they do."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.histories.history import MICRO_KINDS, READ, WRITE

@@ -1,7 +1,5 @@
 """The levels of convergence and availability. `replication` checks them."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Final
 

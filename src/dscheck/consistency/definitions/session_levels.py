@@ -1,7 +1,5 @@
 """The levels of sessions and staleness, and what they imply. `sessions` checks them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The isolation levels that a database's own timestamps decide. `isolation.timestamps` checks them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 IMPLICATIONS: Final = {

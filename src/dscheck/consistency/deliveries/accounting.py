@@ -11,8 +11,6 @@ The capacity between two calls is the number of open deliveries. So only one of 
 reach the ack. A greedy guess gives a first flow, so that only the messages which it misses need a search.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Iterator
 from typing import Final

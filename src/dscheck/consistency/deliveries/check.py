@@ -10,8 +10,6 @@ For example, `enqueue(1), dequeue() -> 1, dequeue() -> 1` violates at-most-once,
 Transactions on logs can also be checked for Adya's read-uncommitted and read-committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from time import perf_counter
 

@@ -12,8 +12,6 @@ received their records. The same holds for two polls of any members, if the hist
 group. `Consumers.find_excuse` looks for the exceptions.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -8,8 +8,6 @@ during a subscribe or a poll, and may keep it for long. So its records are an ob
 first of the partition, follow a restart, or do not continue its earlier ones.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator

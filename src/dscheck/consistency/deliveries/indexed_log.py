@@ -6,8 +6,6 @@
 This history has two sent and two polled records.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -10,8 +10,6 @@ At the end of a run, Jepsen starts consumers at the beginning of each partition.
 seen all records, or until a time limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import groupby
 from operator import attrgetter

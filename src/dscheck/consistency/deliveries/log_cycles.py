@@ -3,8 +3,6 @@
 If two transactions each polled a record that the other sent, each must have committed first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import compress
 

@@ -7,8 +7,6 @@ Here b is lost, because bob passed its offset without receiving it. But d may on
 reads lack it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import NamedTuple

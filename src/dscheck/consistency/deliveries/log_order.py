@@ -3,8 +3,6 @@
 For example, `send(a) -> offset 1` and `poll() -> [[1, b]]` disagree.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

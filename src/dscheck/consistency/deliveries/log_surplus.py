@@ -3,8 +3,6 @@
 If `send(a)` was called once, `poll() -> [[0, a], [1, a]]` shows a duplicate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from dscheck.common.formatting import format_times, join_with_and

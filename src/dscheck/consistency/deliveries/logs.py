@@ -5,8 +5,6 @@ If a, b and c were sent to the offsets 0 to 2, then `poll() -> [[0, a], [2, c]]`
 Only certain anomalies are reported, one of each kind, named as in Jepsen's kafka workload.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import cached_property

@@ -6,8 +6,6 @@ The message a has two sends and two copies. The first send claims the copy at 0.
 and can only come from a send that returned no offset, or be a duplicate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import takewhile

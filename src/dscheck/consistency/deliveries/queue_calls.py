@@ -1,7 +1,5 @@
 """The calls of a history of queues, by their role, and what the checks of queues share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cached_property

@@ -13,8 +13,6 @@ So `accounting` answers two questions. The level holds if every message can have
 violated if some due message can be neither acknowledged, nor still delivered to a consumer.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Final, NamedTuple
 

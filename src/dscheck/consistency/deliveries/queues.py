@@ -15,8 +15,6 @@ Order is ignored, as in Jepsen's total-queue, and each key is a queue of its own
 are indistinguishable, so a level holds if some assignment of the calls to messages satisfies it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property

@@ -13,8 +13,6 @@ and a nack gets the last. If that choice fails for values that were sent once, e
 values it is only a guess, so a violation counts only if it remains without their ambiguous acks.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from typing import Final, NamedTuple
 

@@ -12,8 +12,6 @@ The example is a violation only if bob and cat are of one group. If the history 
 taken for one, but a rewind behind the commit of another process leaves the level undecided.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

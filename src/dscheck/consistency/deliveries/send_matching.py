@@ -10,8 +10,6 @@ operation of its own, and the log is correct and was polled from its start, the 
 Otherwise it is a guess, so the caller checks it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
 from heapq import heappop, heappush

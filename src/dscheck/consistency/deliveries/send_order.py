@@ -12,8 +12,6 @@ Between the two, the verdict is undecided. Both assume that the log has no more 
 prove.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise

@@ -6,8 +6,6 @@ send("a") -> "OK"                              an acknowledgement, without an of
 send("a") -> "1526919030474-55"                a doubt, since it may contradict the polls
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

@@ -11,8 +11,6 @@ begins with a delivery, and lasts while its consumer has open ones that the same
 So a is acknowledged. Either b or c is returned, and one of b, c and d is still open at the end.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from itertools import pairwise

@@ -9,8 +9,6 @@ also have reached the end, and the history must show no other sends of one produ
 different producers are not compared: one that returns no offset may only have put its record into a buffer.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -13,8 +13,6 @@ Kafka interleaves the sends of open transactions, so cycles with a write-write d
 A torn write is a transaction that timed out, and of which some records are in the log and others are not.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ have any unclaimed copy. That includes the copy of an attempt that timed out, be
 retried message only once.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Final

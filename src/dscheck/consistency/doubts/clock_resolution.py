@@ -15,8 +15,6 @@ different clients, and if one of these shows that the clock is the cause:
 If a coarse clock orders some operations, but fewer than half, a row says so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Final

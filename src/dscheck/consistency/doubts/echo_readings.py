@@ -4,8 +4,6 @@ The readers of logs clear echoes, as in `swap(5) -> 5`. If `step` accepts such a
 be a real one, so the history must also pass with the echoes as results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

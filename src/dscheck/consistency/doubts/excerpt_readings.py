@@ -1,7 +1,5 @@
 """The alternative reading in which a history with a sign of an excerpt begins in an unknown state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING

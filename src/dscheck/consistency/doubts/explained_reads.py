@@ -12,8 +12,6 @@ blank transaction, such as ann's, is assumed to act like the recorded ones: if t
 writes only new values; it deletes only if they delete; and it increments only the keys that they increment.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

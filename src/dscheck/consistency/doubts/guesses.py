@@ -17,8 +17,6 @@ a user's `size()` is an object of its own       it concerns all keys
 an unused column or a `ttl` has no effect       it has any effect, so its keys are left out
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

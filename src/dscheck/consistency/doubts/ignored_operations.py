@@ -9,8 +9,6 @@ The element seems to be lost, but `purge` may have removed it, so that violation
 prevent "holds", unless they are known to be harmless, as `ping` is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

@@ -7,8 +7,6 @@ The second meaning makes each of these a violation. Lengths and positions are on
 time allows, since a search for their order takes exponential time once a few calls time out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

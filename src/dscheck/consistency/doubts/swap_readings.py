@@ -6,8 +6,6 @@
 `interpretation.previous_values` and `interpretation.delete_results` guess that the results are such values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

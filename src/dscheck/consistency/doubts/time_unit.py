@@ -4,8 +4,6 @@ Times must be in nanoseconds. If they are in milliseconds, an hour seems to last
 `bounded-staleness:t=100ms`. The reader notes when the times look like another unit since 1970.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -11,8 +11,6 @@ checker also marks the levels that it could not test, even without failures, and
 gets a doubt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

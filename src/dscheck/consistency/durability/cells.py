@@ -15,8 +15,6 @@ twice are sums too, and a string is the sum of its texts. The writes of an indet
 acknowledged call with the result False, such as a refused transfer, wrote nothing.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence

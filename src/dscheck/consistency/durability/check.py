@@ -12,8 +12,6 @@ A missing write may only be late. It counts as lost if it is due, and every fina
 Otherwise it causes a doubt, unless only some final reads lack it and it is not due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple

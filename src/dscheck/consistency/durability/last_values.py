@@ -3,8 +3,6 @@
 write(1), cas(1, 3) timed out, write(2)       2 may remain, but not 3: the cas cannot follow write(2)
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
 

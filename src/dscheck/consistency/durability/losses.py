@@ -3,8 +3,6 @@
 In `write(1), write(2), a crash, final read -> 1`, the write of 2 is missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 

@@ -9,8 +9,6 @@ itself kept:
 An update that timed out never ends, since its write may arrive late.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache

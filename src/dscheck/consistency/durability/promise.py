@@ -4,8 +4,6 @@ At read committed, two concurrent increments may both read 0 and write 1. At `ev
 a later one by its timestamp. A run that names no level gets neither excuse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple

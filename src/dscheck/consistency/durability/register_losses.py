@@ -11,8 +11,6 @@ value after a write. Nor does one of a value that a `cas` has replaced, or that 
 Each element of a collection is a register of its own, to which an add writes True and a removal False.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ The string must split into the acknowledged texts and some of those that timed o
     append("1"), append("18") timed out, final read -> "18"      only "1", "118" and "181" are possible
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ The same choice of updates must explain the values that acknowledged updates ret
 bank, since a transfer takes effect on both of its accounts or on neither.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """What the searches for losses in registers and in sums share: the order of the calls, and their result."""
 
-from __future__ import annotations
-
 from enum import IntEnum, auto
 from typing import NamedTuple
 

@@ -21,8 +21,6 @@ The kinds of results of updates are:
     NUMBER            a count            kept   kept        None for a word like "OK"; else kept
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

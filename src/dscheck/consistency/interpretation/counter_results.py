@@ -11,8 +11,6 @@ The results count as values if each lies within the range that the updates begun
 always those of updates that have a result.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -11,8 +11,6 @@ Where types share their functions, the values decide: here it is a counter if `r
 have been renamed before, by function_names.py.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Collection, Iterable, Iterator, Set
 from decimal import Decimal

@@ -12,8 +12,6 @@ That is a guess, since some stores return `true` for every delete. So after a vi
 checked again with `drop_uncertain_deletes`. If it then passes, the verdict is undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from dataclasses import replace
 from typing import Any, Final

@@ -7,8 +7,6 @@ A call that timed out before the excerpt, or that is pending throughout, leaves 
 could explain nearly any violation. So they are assumed to have no effect, and a verdict says so.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

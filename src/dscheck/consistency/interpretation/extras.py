@@ -8,8 +8,6 @@ Watched calls have extras that a specification does not know:
     qsize() -> 3                nothing: the call is left out
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Validate and order the final reads, which must reflect every acknowledged update even without real time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -9,8 +9,6 @@ synonyms apply. Otherwise the names must identify the type together:
     r, w               read, write          register
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 

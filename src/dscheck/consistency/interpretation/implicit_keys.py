@@ -9,8 +9,6 @@ be the name of the lock. If the argument were ignored, all locks would be checke
     dequeue(1), dequeue(2)       an error, since the meaning is unknown
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from typing import Final

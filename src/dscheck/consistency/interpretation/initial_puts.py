@@ -4,8 +4,6 @@ A queue that starts as [1, 2] is checked as an empty one on which `enqueue(1)` a
 before anything else began. So the algorithms need no special case for initial values.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

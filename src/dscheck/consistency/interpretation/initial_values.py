@@ -5,8 +5,6 @@ It can come from three places: the history's header, the option `--initial 0`, o
 puts it there. With `--initial unknown`, each key may have had any value.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ a process acquires twice without a release      perhaps a `reentrant-lock`
 each process has an argument of its own         one lock, whose calls name their owner
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

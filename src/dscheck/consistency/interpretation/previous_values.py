@@ -9,8 +9,6 @@ history is first checked without them. If it passes, it must also pass with such
 verdict is undecided. So the guess never causes a violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -8,8 +8,6 @@ The hint `container` is "mapping" or "sequence", `items` has the initial items o
 the default of a `Counter` or `defaultdict`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

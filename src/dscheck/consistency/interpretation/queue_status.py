@@ -11,8 +11,6 @@
 In some classes, `empty()` clears the queue, where in others it tests it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import replace

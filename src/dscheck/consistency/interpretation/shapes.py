@@ -5,8 +5,6 @@ from keys to values. Other results are left to the checkers: the system returned
 violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Recognise the calls of `size` and `is_empty` on a built-in collection."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 import numpy as np

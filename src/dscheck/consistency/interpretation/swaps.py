@@ -17,8 +17,6 @@ Java's `putIfAbsent` also returns the previous value, but it writes only if ther
     putIfAbsent(b) -> false   cas([nil, b]) -> false
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -6,8 +6,6 @@ This is a guess, which the report states. It needs results that all have the sam
 such as `found`, which could take the value back. `histories.unwritten_values` suspects other wrappers.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -21,8 +21,6 @@ searches for these shapes:
     lost-update                two transactions overwrote the version that both had read
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import takewhile

@@ -14,8 +14,6 @@ serializable, which implies all others. Any other level is undecided. The invari
 "Account" means a bank account here, except in the class `Account` and a result's field `account`.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence

@@ -13,8 +13,6 @@ To compare all pairs at once, the bound is split into one term for each read. Th
 credits that overlap both reads, and so it stays valid.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple

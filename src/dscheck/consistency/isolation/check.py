@@ -12,8 +12,6 @@ the unknown part may matter, a search for a valid version order decides.
 Sets and predicate reads are first reduced to registers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

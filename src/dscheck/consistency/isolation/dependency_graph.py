@@ -11,8 +11,6 @@ The engine searches for each pattern that a level forbids. Levels share many pat
 cached. A level that forbids a shape with real time also forbids it with session order, and without any order.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

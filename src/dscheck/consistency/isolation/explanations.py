@@ -12,8 +12,6 @@ In the methods, `first` is the edge's source and `second` its target. A read of 
 of a set a frozenset, and a read of a register the value itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Set
 from typing import Any, Final
 

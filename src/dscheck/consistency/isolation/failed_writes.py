@@ -9,8 +9,6 @@ intermediate value (G1b). But cat may have read ann's aborted write (G1a). The l
 so only the explanation changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final

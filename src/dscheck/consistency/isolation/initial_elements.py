@@ -4,8 +4,6 @@ If every list starts as [7], a read of [7, 1] is checked as [1], although messag
 that does not begin with 7, such as [1], has lost an element, which is an anomaly by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any

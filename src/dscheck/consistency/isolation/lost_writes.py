@@ -9,8 +9,6 @@ say that it was lost. `add_lost_writes` adds that anomaly to levels that are alr
 no verdict.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

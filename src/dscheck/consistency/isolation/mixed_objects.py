@@ -14,8 +14,6 @@ database as one object, and each transaction as one operation. If it finds no or
 violated, as it is here, and the weaker levels stay undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """The limits of searches for isolation levels, which are low for levels that cannot change the verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from math import inf

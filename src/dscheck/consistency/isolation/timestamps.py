@@ -18,8 +18,6 @@ The replay takes O(n log n) time. It follows Chronos ("Online Timestamp-based Tr
 of Database Systems", ICDE 2025, arXiv 2504.01477).
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Sequence

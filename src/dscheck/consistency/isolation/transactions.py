@@ -1,7 +1,5 @@
 """Inspect the transactions of a history, and copy them into the engine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

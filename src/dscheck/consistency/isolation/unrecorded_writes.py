@@ -11,8 +11,6 @@ value, that cannot be assumed, and the reads of that key are left out.
 Messages still show the lists as they were recorded.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import replace

@@ -17,8 +17,6 @@ In all three levels, an indeterminate operation may take effect at any time afte
 even if its process went on to other operations.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from dataclasses import replace

@@ -4,8 +4,6 @@ The most common violation, a stale read, is recognised without a search: "bob re
 overwritten it with 2 (line 2), and 1 was not written again". Any other is explained from the stuck operation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, Final

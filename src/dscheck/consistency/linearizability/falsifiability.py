@@ -6,8 +6,6 @@
 Neither is falsifiable. But `acquire(), acquire()` is, since the second call must fail.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import groupby
 from typing import Final

@@ -4,8 +4,6 @@ If a register begins with `read() -> 7`, and nothing wrote 7, its prelude is `wr
 possible: once a key has been overwritten or read, its initial value cannot matter any more.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, Final

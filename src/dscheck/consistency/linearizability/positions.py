@@ -15,8 +15,6 @@ respects program order also respects some order of the pairs, namely that of the
 no instant has more than one pair, and there is a single order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import combinations, permutations, product

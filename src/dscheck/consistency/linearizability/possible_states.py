@@ -12,8 +12,6 @@ The search skips states that cannot matter to a verdict. So the operation is rep
 enabled in one state only. A first search, with a probe that is never enabled, must try it in every candidate.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final

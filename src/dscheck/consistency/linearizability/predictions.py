@@ -7,8 +7,6 @@ For their reads, a `ResultForm` gives the expected and the recorded result in on
 Predictions only guide the search. A wrong or missing one makes it slower, and changes no verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 

@@ -14,8 +14,6 @@ leaves undecided. Both compare event positions, not timestamps. Where equal time
 the events, one linearizable order is enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 In `write(1) failed, read() -> 1`, the write may have timed out, and so should not be recorded as failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final

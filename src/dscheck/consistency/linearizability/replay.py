@@ -1,7 +1,5 @@
 """Check an order of operations against the definitions. It shares no logic with the searches."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ To find out which operations a violation needs, a caller can search again with s
 omitted; see the argument `weak`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Final

@@ -13,8 +13,6 @@ write comes first, the other process must read it.
 refute both; and only then all keys together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final

@@ -18,8 +18,6 @@ Below, an operation is shown if it is in the witness, and completed if it succee
 explained if it can be linearized with the help of any of the shown operations and the support.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -7,8 +7,6 @@ transaction `r(x) = 1; w(y, 2)` becomes a call of `txn`:
     result    (1,)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

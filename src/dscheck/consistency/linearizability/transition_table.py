@@ -14,8 +14,6 @@ specifications declare these too. A wrong declaration could give a wrong verdict
 every transition that is computed.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The keys of such a store are not independent: they can share a revision counter,
 of them. So each operation's key moves into its argument, and the history is left without keys.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

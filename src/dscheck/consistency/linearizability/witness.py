@@ -17,8 +17,6 @@ The witness also gets the longest prefix of the history that is linearizable, an
 during the stuck operation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

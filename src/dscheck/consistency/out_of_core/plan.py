@@ -5,8 +5,6 @@ too. So the data type is decided on the sample. A history is refused if partitio
 as with a bank, whose keys are not independent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final

@@ -5,8 +5,6 @@ is in memory. It is violated if any partition is, and holds if all do. The repor
 and sums the counts of all partitions.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

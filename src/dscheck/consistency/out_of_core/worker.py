@@ -12,8 +12,6 @@ things differ:
   of the lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, NamedTuple

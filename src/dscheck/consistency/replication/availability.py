@@ -4,8 +4,6 @@ A store whose writes all time out is consistent, but not `available`. With a sha
 failures or timeouts among 100 operations are a violation too.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import numpy as np

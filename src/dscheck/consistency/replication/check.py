@@ -11,8 +11,6 @@ The caller chooses the `check_` function for the history's data type. The algori
 Kafka's, are in `deliveries`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from time import perf_counter

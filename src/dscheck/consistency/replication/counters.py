@@ -6,8 +6,6 @@ The acknowledged updates count, the failed one does not, and the indeterminate o
 return 3 or 7.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction

@@ -7,8 +7,6 @@ Unless the input marks them, the final reads are here the last read of each proc
 the add has completed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sized
 from typing import Final
 

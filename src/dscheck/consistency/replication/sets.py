@@ -12,8 +12,6 @@ The first two levels require a read to have the elements that were known when it
 acknowledged, or a read had returned them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ One stale read may be "not linearizable" with the witness {write, read}, and vio
 the same two operations. The report then explains one of these, and lists both levels under it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 

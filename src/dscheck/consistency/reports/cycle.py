@@ -4,8 +4,6 @@ Each transaction is a box with its micro-operations, and each edge of the witnes
 its kind, such as `rw`. The boxes lie on an ellipse, and the middle of a long cycle is folded into one box.
 """
 
-from __future__ import annotations
-
 from math import cos, hypot, pi, sin
 from typing import Final, NamedTuple
 

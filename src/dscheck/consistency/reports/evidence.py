@@ -7,8 +7,6 @@ ann (line 1) and bob (line 2) read the same version of key x, and both overwrote
   also found: G1a (aborted read); 2 more of the same kind
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from dscheck.common.formatting import join_first, join_with_and, plural, shorten

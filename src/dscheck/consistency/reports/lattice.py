@@ -10,8 +10,6 @@ The layout is layered (Sugiyama, Tagawa and Toda 1981). An edge gets a slot of i
 diagram that it crosses, so it never passes behind a box.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from itertools import pairwise

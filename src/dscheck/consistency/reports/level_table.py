@@ -8,8 +8,6 @@ By default, the headline has the verdict of a single requested level, and severa
     snapshot-isolation  holds       holds          violated
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """What the user can do about an undecided level. Doubts have remedies of their own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from dscheck.common.option_names import format_option

@@ -1,7 +1,5 @@
 """A verification's HTML page: the anomalies with their diagrams, or else the timeline, and the levels."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

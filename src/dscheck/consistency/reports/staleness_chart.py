@@ -5,8 +5,6 @@ lag of each read, so the chart is a band between two such curves. A lag is a num
 (`versions`), or a `time` in nanoseconds.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from html import escape

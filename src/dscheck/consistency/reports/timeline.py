@@ -7,8 +7,6 @@ It has a band for each injected fault, and a gap where operations are omitted. A
 a dot on each of its operations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from html import escape

@@ -5,8 +5,6 @@ anomaly's keys are shown, as in `r(x) = 1; and 99 others`. Likewise, a long list
 that occur in the explanation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -17,8 +17,6 @@ columns:
 * A read of a list counts as a read of its last element. The list also shows the order of the appends.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 

@@ -5,8 +5,6 @@ For example, if two processes both wrote 1, it is unknown which write a read of 
 every level that linearizability implies holds too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final

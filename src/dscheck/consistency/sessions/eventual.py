@@ -1,7 +1,5 @@
 """When the reads after the last write can decide eventual consistency, for registers and sets alike."""
 
-from __future__ import annotations
-
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.level_result import Anomaly, Finding
 from dscheck.consistency.reasons import Reason, Remedy

@@ -1,7 +1,5 @@
 """Describe accesses for the explanations of anomalies, as in "process 3 wrote 1 to key x (line 5)"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final

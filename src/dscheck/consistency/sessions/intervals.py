@@ -9,8 +9,6 @@ keep it in the times, each nanosecond is split into ticks:
     read()     5 to 9       11 to 18                  the read is known to follow the write
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -10,8 +10,6 @@ did not fail, it gets an extra session of its own. If ann writes 1, times out on
     2       write(2), timed out  1 (extra)  0
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 import numpy as np

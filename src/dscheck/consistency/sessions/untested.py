@@ -7,8 +7,6 @@ Whichever value bob reads, this satisfies read-your-writes, since no client read
 rule here is a necessary condition for a violation, given that no read returns a value before its write.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final

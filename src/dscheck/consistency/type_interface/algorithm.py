@@ -4,8 +4,6 @@ An algorithm in Python is a function that `PerKeyAlgorithm` wraps. One in the en
 `DatatypeRules`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ algorithm than the general search:
         near_linear = IdAlgorithm(is_sequence=True)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from enum import Enum, auto
 from typing import NamedTuple

@@ -11,8 +11,6 @@ If several initial values are possible, the prelude writes all candidates concur
 can come last. The history is linearizable from some initial value if and only if it is with that prelude.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """The `DataType` of each built-in type whose checks differ from the defaults, and its lookup by name."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -4,8 +4,6 @@ A log that begins with `read() -> 7` is not linearizable, since nothing wrote 7.
 before the log. So `add_advice` adds a sentence with the option to that witness. The verdict stays.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -10,8 +10,6 @@ If the log itself appends an element twice, the elements of that key are not uni
 the last element which the log never appends is then a candidate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -16,8 +16,6 @@ affect. If it then passes, the verdict is undecided. Transactions with unique va
 reads that show only the log's own writes, since no missing write can explain a violation among those.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final, NamedTuple
 

@@ -10,8 +10,6 @@ On each key, the chosen value is renamed to the placeholder UNSEEN, which is the
 `r(x) = UNSEEN ... r(y) = UNSEEN`. Identifiers call a compare-and-set a swap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import IntEnum

@@ -14,8 +14,6 @@ tries the likeliest value of each key. If the level is then violated, it repeats
 If that takes too many checks, the level is undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import product

@@ -3,8 +3,6 @@
 To `kv`, `put({"value": 1, "if_absent": true})` stores that whole map, so a later `get() -> 1` is a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final

@@ -9,8 +9,6 @@ engine's `StoreHistory`. This module prepares the times, and makes a `LevelResul
 With `is_initial_unknown`, the store may have had keys and store revisions before the log began.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from math import isinf

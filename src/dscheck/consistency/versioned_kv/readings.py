@@ -10,8 +10,6 @@ it also holds under the stricter rules that may be meant; otherwise it is undeci
     revisions   versions rise with each write to the store
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from copy import copy

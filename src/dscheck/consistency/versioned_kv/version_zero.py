@@ -5,8 +5,6 @@
 In a store whose entries begin at the version 0, as ZooKeeper's do, it is a version like any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

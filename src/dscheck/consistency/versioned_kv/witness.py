@@ -7,8 +7,6 @@ put is the `subject`, ann's the `other` call, key k the `cell`, and "exists" the
     bob's put (line 2) succeeded, but its condition is false: key k exists since ann's put (line 1)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final, NamedTuple

@@ -3,8 +3,6 @@
 A history is taken for the first workload that it fits. The manual's table is generated from this list.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck.common.lazy import LazyModule

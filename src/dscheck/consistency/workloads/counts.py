@@ -1,7 +1,5 @@
 """The counts that Jepsen's checkers report, for the workloads whose rules are ordinary levels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import numpy as np

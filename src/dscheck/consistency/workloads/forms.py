@@ -7,8 +7,6 @@
 Forms test value codes, so that a large result, such as that of reading a set, is not decoded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ It records each value as `[key value]`. The reader recognises that by calls such
 every function takes an argument, only the workload's forms show that `inc([7 0])` is `inc(0)` on key 7.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -10,8 +10,6 @@ reader found the workload: in a file such as "jepsen.log", in the name of the "f
 "operations".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final

@@ -7,8 +7,6 @@ first is chosen, and the second is its rival. A pass stands only if it satisfies
 A violation needs no such test: what violates the earlier workload violates the later one's stronger level.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Final, NamedTuple

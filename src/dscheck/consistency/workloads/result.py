@@ -5,8 +5,6 @@ counts    40 attempted, 39 stable, 0 lost, 3 stale, ...
           linearizable is a stronger level: to check only the rule, use --workload set-full
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Conditions on a whole history, which distinguish workloads whose calls have the same forms."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Turn the calls of a workload into those of its data type."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

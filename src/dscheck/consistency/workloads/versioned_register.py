@@ -5,8 +5,6 @@
 An update may return nil as its version, which says nothing. A read of a missing key returns `[nil nil]`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any
 

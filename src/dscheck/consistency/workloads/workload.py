@@ -1,7 +1,5 @@
 """`Workload`, the declaration of a standard test: its calls, their translation, and its checker's rule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto

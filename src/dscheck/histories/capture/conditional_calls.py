@@ -8,8 +8,6 @@
 The other calls on the key show whether it existed.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import replace

@@ -11,8 +11,6 @@ The hints in the header are a semaphore's `permits`, a priority queue's `order`,
 sequence's initial `items`, and the value that a dict gives a `missing` key.
 """
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import queue

@@ -8,8 +8,6 @@ and a background thread formats and writes it. The header says "truncated" until
 the reader knows if the program was killed.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import threading

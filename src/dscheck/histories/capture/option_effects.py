@@ -4,8 +4,6 @@
 ['NONE', 'CONDITION', 'EXPIRES', 'UNKNOWN']
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum
 from functools import cache

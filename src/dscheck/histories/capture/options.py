@@ -10,8 +10,6 @@ The built-in data types take no options, so in `set(key, value, nx=True, ttl=5)`
 Every option is also listed as left out in the account.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace

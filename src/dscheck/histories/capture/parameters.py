@@ -18,8 +18,6 @@ A function is *standard* if its name is that of a built-in read, write or access
 `put`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple

@@ -12,8 +12,6 @@ such as an option `ttl=5`, go into the field `FIELD`, so that a user's own speci
 call.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from asyncio import CancelledError, QueueFull, isfuture

@@ -9,8 +9,6 @@ possible "not found". The history is then checked both ways: with a read that fo
 whose result is unknown.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 import sys

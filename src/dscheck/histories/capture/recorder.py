@@ -8,8 +8,6 @@ A process is the history's name for a sequence of calls that do not overlap, not
 system.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Iterable, Iterator

@@ -4,8 +4,6 @@ Each function scores a file by `head`, its first 64 KiB. 0 is no match, 1 a tabl
 have to name, and 100 a certain match. The format with the highest score reads the file.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Sequence

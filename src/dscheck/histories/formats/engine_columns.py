@@ -6,8 +6,6 @@ object is created per operation.
 The parameter `shape` selects the engine's parser: "json-lines", "json", "edn" or "log".
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -11,8 +11,6 @@ Each top-level object counts as an operation. The file is either one list of the
 another.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -9,8 +9,6 @@
 [('invoke', 0), ('invoke', 1), ('ok', 1), ('ok', 0)]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -7,8 +7,6 @@ Invocations are paired with their returns. The operations then form a table with
 `Op`, and the reader of tables builds the history from that.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

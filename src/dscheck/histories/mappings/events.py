@@ -9,8 +9,6 @@ A return belongs to the invocation with its id or, if there are no ids, to the p
 Bob's call has no return, so its outcome is unknown. These items have no times, so their indices are used.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Hashable, Sequence
 from contextlib import suppress

@@ -22,8 +22,6 @@ If `fields_of` splits a text such as `get x ttl=5`, it replaces that text in the
 its parts. `UnreadFields.add` then finds an unread part, such as `ttl`, like any other nested field.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

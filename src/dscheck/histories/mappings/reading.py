@@ -7,8 +7,6 @@ The fields that the function never reads are examined like the unused columns of
 may matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final

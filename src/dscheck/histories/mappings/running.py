@@ -3,8 +3,6 @@
 {"verb": "get", "v": 1, "host": "a"}    gives    Op("get", value=1)    and leaves `host` unread
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 import traceback

@@ -10,8 +10,6 @@ A part without a name gets its position.
 The patterns have possessive quantifiers (`*+`, `++`), to avoid backtracking on long lines.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container, Iterator

@@ -4,8 +4,6 @@ An archive is untrusted input, and a small one can expand enormously. So the ext
 relative to the archive's size on disk.
 """
 
-from __future__ import annotations
-
 import tempfile
 import zlib
 from collections.abc import Generator, Iterator

@@ -8,8 +8,6 @@ The vector must be bound by `def` or `let`, or be passed to a checker, perhaps t
 index it. Or a REPL has printed it as the value of a name. Any other function might change the history.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Decompress gzip, xz, bzip2 and zstd streams, detected by their magic numbers."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ r"""Unwrap the logs of Docker's json-file driver, which stores each line of outp
 becomes the line `op=get key=1`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

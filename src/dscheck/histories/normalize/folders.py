@@ -14,8 +14,6 @@ A run is the folder of one test run by Jepsen, `dscheck record` or `dscheck simu
 format if some reader recognises it with a score above `_MAX_ACCIDENTAL_SCORE`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """Process a stream by lines. A dropped line becomes blank, so that the others keep their numbers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 

@@ -4,8 +4,6 @@
 {'client': 'ann', 'op': 'put', 'value': 'a b'}
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -6,8 +6,6 @@ b'INFO jepsen.util: 0 :invoke :read nil'
 Lines before the first log entry, such as a title, are dropped, and so are the line numbers of `cat -n`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import islice

@@ -9,8 +9,6 @@ A line without an object may still resemble an operation, as `retrying put key=7
 change the verdict, so it is an error.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -10,8 +10,6 @@ Dropping a read could hide a violation, and dropping a write could cause a false
 an operation is refused, not dropped.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@
 An ellipsis between events is an error, since the missing ones could explain any violation.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

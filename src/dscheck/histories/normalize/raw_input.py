@@ -3,8 +3,6 @@
 The limits apply to the decompressed content and to the length of a line.
 """
 
-from __future__ import annotations
-
 import stat
 import sys
 from collections.abc import Callable, Generator, Iterator

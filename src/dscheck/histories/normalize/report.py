@@ -1,7 +1,5 @@
 """Collect what was guessed, dropped or wrong while one file was prepared for its reader."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A few megabytes of gzip can expand to gigabytes, and a reader buffers a whole li
 file gets an error message before it exhausts the memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

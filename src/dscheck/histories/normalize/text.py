@@ -8,8 +8,6 @@ Invalid bytes are never replaced silently, since two different values could then
 recorded as an error, and the conversion goes on so that the format can still be detected.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

@@ -11,8 +11,6 @@ once and examined once, and the result is spread to the rows with numpy. If the 
 distinct cells stay there as text until Python needs them (`EncodedCells`).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal

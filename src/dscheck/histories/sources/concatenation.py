@@ -10,8 +10,6 @@ for it, with the cells "ann" and "bob".
 All files must use the same header for each of the `_ESSENTIAL_ROLES`.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Unless the user names the table, it is the only one, or the only one whose colum
 a history, such as `client` and `op`. The others are reported as left out.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Mapping
 from contextlib import closing

@@ -6,8 +6,6 @@ The content is decompressed, and then passed through a normaliser. By default th
 UTF-8. `reading.read` installs one that also removes log prefixes and other lines (`normalised_by`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, contextmanager
 from contextvars import ContextVar

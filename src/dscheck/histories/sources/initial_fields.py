@@ -9,8 +9,6 @@ contains a value that was read and never written, so a violation on that key bec
 name such as `start_balance` has that effect on all keys.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence

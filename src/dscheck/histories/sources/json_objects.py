@@ -4,8 +4,6 @@
 [{'op': 'get'}, {'op': 'put'}]
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

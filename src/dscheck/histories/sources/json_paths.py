@@ -9,8 +9,6 @@
 A path passes through lists: where it meets one, it continues in every item.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Import the optional libraries that read Parquet and DuckDB files."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final

@@ -14,8 +14,6 @@ Likewise, the records of a JSON list on one line get distinct numbers from `pack
 restores their lines, and keeps the indices for reports.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The first bytes of the binary files that hold tables."""
 
-from __future__ import annotations
-
 from typing import Final
 
 PARQUET_MAGIC: Final = b"PAR1"

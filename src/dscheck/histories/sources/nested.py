@@ -8,8 +8,6 @@ A map is expanded into columns if some of its fields have a role in the table, a
 contains further maps. Otherwise it is one value, and so is any map under a header such as `value` or `key`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final

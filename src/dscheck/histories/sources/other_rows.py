@@ -9,8 +9,6 @@ dropping it could change the verdict. If the table has the row `ann,put,x,1`, th
     1042        each cell is one word with a digit
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

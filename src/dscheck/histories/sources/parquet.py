@@ -1,7 +1,5 @@
 """Read Parquet tables with pyarrow. Timestamps become nanoseconds."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

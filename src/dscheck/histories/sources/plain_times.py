@@ -8,8 +8,6 @@
 This is the fast path, in the engine. The table reader parses any other form cell by cell.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final, Literal
 

@@ -15,8 +15,6 @@ is removed, and the lines that match `ignore_lines` are made blank.
 not use.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence

@@ -11,8 +11,6 @@ MySQL and in Markdown. The engine splits ordinary CSV. If it gives up, Python re
 error.
 """
 
-from __future__ import annotations
-
 import csv
 from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence

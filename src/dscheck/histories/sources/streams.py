@@ -4,8 +4,6 @@ An input is first opened to detect its format, and then again to parse it. So a 
 `as_regular_files`, or only its beginning by `open_stream`.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence

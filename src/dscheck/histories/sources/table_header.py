@@ -4,8 +4,6 @@ The header is recognised by the column roles of its names: `client` names the pr
 so on.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice

@@ -1,7 +1,5 @@
 """The syntax of single lines of a text table: separators, comments and horizontal rules."""
 
-from __future__ import annotations
-
 import csv
 import re
 from typing import Final

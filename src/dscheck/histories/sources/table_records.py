@@ -9,8 +9,6 @@ table: a loaded binary file, delimited text, a log in W3C's extended format as a
 width.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

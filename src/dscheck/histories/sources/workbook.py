@@ -8,8 +8,6 @@
 - The cells are so far apart that openpyxl, which fills every gap, would take very long.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager, suppress

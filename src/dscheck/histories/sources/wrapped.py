@@ -10,8 +10,6 @@ If the operations are in several lists, or are JSON inside a text cell, it raise
 mapping.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final

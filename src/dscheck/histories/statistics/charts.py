@@ -8,8 +8,6 @@ The parameter `style` is a CSS class. As usual in SVG, y grows downwards:
 (150.0, [0.0, 2.0, 4.0, 6.0, 8.0, 10.0])
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

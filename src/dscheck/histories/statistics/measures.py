@@ -1,7 +1,5 @@
 """The statistics of a history. Times are in seconds, and the field names are those of the JSON output."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

@@ -4,8 +4,6 @@ What can be measured depends on the format. Counts and the load per key need not
 Concurrency needs the real-time order of the events. Latency and throughput need their times.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -6,8 +6,6 @@ concurrency over those 4 seconds is 1.5, and the peak is 2.
 Everything takes a few numpy passes over the columns, so ten million operations take seconds.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final

@@ -5,8 +5,6 @@ concurrency over time; a table of the functions; and a bar for each of the busie
 point per time slice, so the page does not grow with the history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from html import escape
 from typing import Final

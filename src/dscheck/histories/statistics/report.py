@@ -3,8 +3,6 @@
 A measurement that the history lacks the data for is None, and is left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

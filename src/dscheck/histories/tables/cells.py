@@ -12,8 +12,6 @@ A cell is a string if it comes from a text format such as CSV. In a format such 
 already a number, a list or a date.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -11,8 +11,6 @@ from the engine into a Python object is slow, so most cells of such a column nev
 prose, such as "connection reset", as opposed to an id, a number or a date.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

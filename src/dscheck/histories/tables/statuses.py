@@ -10,8 +10,6 @@
 The cells must be normalised: in lower case, and without surrounding spaces.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence, Set
 from enum import Enum

@@ -35,8 +35,6 @@ as "", 0 or false.
 The thresholds of the detectors are empirical. `benchmarks/detection` measures the effect of a change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 use `--columns result=got`; if it does not matter, use `--ignore got`
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 

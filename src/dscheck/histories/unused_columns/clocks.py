@@ -4,8 +4,6 @@ Without times, only the order within each process is checked, so a stale read pa
 times under a header that the reader does not know, such as `asctime`, that pass must not count.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import pairwise

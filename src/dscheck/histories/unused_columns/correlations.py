@@ -12,8 +12,6 @@ alternative reading:
 The module also has what several detectors share: a test for coincidence, and changes that make readings.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Sequence

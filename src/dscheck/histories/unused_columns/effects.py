@@ -4,8 +4,6 @@ If a column `flag` may be the outcome, the history gets a doubt, and an alternat
 has that meaning. The fields of the `Correlation` decide which.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 

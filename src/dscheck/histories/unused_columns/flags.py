@@ -9,8 +9,6 @@ The hit has `Y`, so `Y` means success, and `N` may mean that the second write fa
 not stale.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final

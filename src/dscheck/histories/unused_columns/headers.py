@@ -10,8 +10,6 @@ MEASURE for `bytes`, and UNKNOWN for `lifetime`, which is in no list of words. O
 verdict in doubt.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from typing import Final

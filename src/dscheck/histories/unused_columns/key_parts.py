@@ -9,8 +9,6 @@ With one object `x`, the read is stale. But if each shop has its own `x`, the re
 proposes an alternative reading with the keys `acme/x` and `globex/x`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

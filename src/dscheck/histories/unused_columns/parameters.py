@@ -4,8 +4,6 @@ A condition, an amount or a time to live changes what a call does, so the check 
 column usually shows itself by being set for some functions only.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Detect unused columns that may say whether a read found something."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Detect unused columns that may be the result of reads, their default, or an option of theirs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -10,8 +10,6 @@ columns correlate strongly with the operations: `n` rises like a version, and re
 write. But they add nothing, so most of the tests for columns that may matter skip them.
 """
 
-from __future__ import annotations
-
 import re
 from operator import attrgetter
 from typing import Final

@@ -9,8 +9,6 @@ Two increments should give 2. But if `nonce` identifies a request, they are two 
 read is right. The detector proposes the alternative reading in which such attempts are merged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

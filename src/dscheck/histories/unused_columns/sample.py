@@ -13,8 +13,6 @@ so they are "y", "y" and "". The second row is a hit, and the third call is nega
 An integer `row` is a history row. The parameter `codes` has indices of cells, and not value codes.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence

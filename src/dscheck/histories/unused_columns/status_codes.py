@@ -1,7 +1,5 @@
 """Detect unused columns with the status codes of HTTP or SQL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from http import HTTPStatus

@@ -11,8 +11,6 @@ micro-operation (step). If it proposes new keys, they are copied back into the t
 single key to divide. Rows here are table rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

@@ -9,8 +9,6 @@
 version, such as an ETag. A read with a wrong version would be a violation that the values do not show.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

@@ -15,8 +15,6 @@ A sent message stays in the network forever. So the leader does not store promis
 implementation would: it looks them up in the network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import ClassVar, Literal, NamedTuple, NewType

@@ -10,8 +10,6 @@ Left out: messages (a participant reads the states of the operational ones), the
 coordinator, and the recovery protocol. So with `--restarts 1`, participants block or disagree.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

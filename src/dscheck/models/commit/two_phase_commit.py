@@ -10,8 +10,6 @@ After Gray and Lamport, "Consensus on Transaction Commit" (2006). With N resourc
 blocking and recovery, see `three_phase_commit` and `xa_recovery`.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -20,8 +20,6 @@ index.
 A *Ready* is the step in which a server writes its state to disk, and then sends the messages in its outbox.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import reduce
 from typing import Any

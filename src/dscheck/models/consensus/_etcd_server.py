@@ -5,8 +5,6 @@ A log is stored as the terms of its entries only. A log whose entries have the t
 and then sends its outbox.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import replace
 from operator import itemgetter

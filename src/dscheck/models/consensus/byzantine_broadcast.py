@@ -16,8 +16,6 @@ with their messages, but need not be. Left out: the messages themselves (a proce
 and more than one broadcast.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

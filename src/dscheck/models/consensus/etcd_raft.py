@@ -14,8 +14,6 @@ model may send more than the library), asynchronous storage writes, a crash in t
 read-only requests. Changes of membership are taken from the log; they are not checked or explored.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

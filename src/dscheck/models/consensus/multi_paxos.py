@@ -18,8 +18,6 @@ The first server starts as the leader of ballot 1, without a phase 1, since ther
 message stays in the network, so a leader counts promises and votes there instead of storing them.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple, NewType
 
 from dscheck import (

@@ -24,8 +24,6 @@ collects them in a variable instead. Likewise, a value is chosen once the networ
 messages for it in one ballot.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import ClassVar, NamedTuple

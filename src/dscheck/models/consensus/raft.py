@@ -13,8 +13,6 @@ entry, and the leader instead of the follower caps leaderCommit at that entry. T
 matchIndex instead of a success flag. A server does not reply when it refuses a vote in its current term.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NamedTuple
 
 from dscheck import (

@@ -12,8 +12,6 @@ An election is one step, every new leader appends such a no-op entry, and a lead
 out: messages, crashes, joint consensus, the catch-up of new servers, and the resignation of a removed leader.
 """
 
-from __future__ import annotations
-
 from itertools import combinations, pairwise
 from typing import ClassVar, NamedTuple
 

@@ -14,8 +14,6 @@ An election is one step, and a log is only its last term and index. Left out: me
 that stay broken, for which a leader must also step down without a majority (CheckQuorum in etcd).
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import ClassVar
 

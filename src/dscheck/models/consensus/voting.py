@@ -11,8 +11,6 @@ After Lamport, "Paxos: How to Win a Turing Award" (2019), module Voting, whose n
 Quorums are majorities here, and liveness is left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from string import ascii_uppercase

@@ -11,8 +11,6 @@ dollars in 45 minutes (SEC, release 34-70694, 2013).
 There is one record and one flag, and operators see the state of all servers atomically.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import Count, Model, Node, action, always, mutant, param, recoverable, require, sometimes, var

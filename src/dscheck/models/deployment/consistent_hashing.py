@@ -10,8 +10,6 @@ Each key is written once, and handed over in one step; `shard_migration` has the
 and the replication and virtual nodes of Amazon's Dynamo.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

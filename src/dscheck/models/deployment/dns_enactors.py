@@ -10,8 +10,6 @@ Virginia Region").
 Here the check and the write are one transaction. A plan is a single record, not one for each endpoint.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -9,8 +9,6 @@ Only the moving rows are modelled. A query sees both shards atomically, and the 
 target has opened. Left out: crashes, deletes, and aborting the split.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

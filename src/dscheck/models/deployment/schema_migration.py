@@ -12,8 +12,6 @@ There is one row, and the model tracks only whether each column has the latest v
 delete-only state, which deletes and indexes need, its schema leases, and rollbacks.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import Count, Model, Node, action, always, mutant, param, recoverable, require, sometimes, var

@@ -9,8 +9,6 @@ Clients may contact any server, because their routing may be stale; only the own
 crashes, and writes only add data; in `resharding` they overwrite it.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -8,8 +8,6 @@ The whole system moves at once, not feature by feature. Writes only add data, so
 order. A facade checks all facades and both systems atomically, which would need a lock in practice.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NewType
 
 from dscheck import (

@@ -5,8 +5,6 @@ of Processes" (1979). Each process forwards greater ids and discards smaller one
 to its owner, which then announces itself. Messages may be reordered. Crashes are left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import permutations
 from typing import ClassVar, Literal

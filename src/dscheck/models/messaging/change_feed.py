@@ -11,8 +11,6 @@ Log-based change data capture (CDC), as in Debezium, avoids the problem: the log
 updates, deletes, and duplicate deliveries after a crash.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

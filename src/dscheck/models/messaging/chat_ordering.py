@@ -8,8 +8,6 @@ Messages may be delayed or duplicated. `complete` assumes that none is lost fore
 stands for retransmission. Each phone writes once, so the author represents both the message and its id.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -10,8 +10,6 @@ skipped. There is one partition, and a rebalance is one step; the JoinGroup and 
 out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

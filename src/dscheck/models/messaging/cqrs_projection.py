@@ -9,8 +9,6 @@ After Young, "CQRS Documents", 2010. The session guarantees are from Terry et al
 Weakly Consistent Replicated Data", 1994. There is one log, and the read model is only a count.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -9,8 +9,6 @@ A publication that times out takes effect at once or never; it does not arrive l
 adds crashes, and events that are not idempotent.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import ClassVar, Literal
 

@@ -9,8 +9,6 @@ A snapshot avoids replaying the whole stream, and must record the version that i
 Documents", 2010). There is one stream, and one type of event.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NamedTuple
 
 from dscheck import Count, Model, Node, action, always, eventually, mutant, param, require, sometimes, var

@@ -9,8 +9,6 @@ There is one author, and feeds are unordered. The worker checks and pushes atomi
 could unfollow in between.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

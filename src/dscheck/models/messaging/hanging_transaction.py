@@ -16,8 +16,6 @@ One producer runs its transactions in sequence, and all markers arrive before th
 failover of the coordinator, replication, sequence numbers and consumer offsets.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NewType
 
 from dscheck import (

@@ -10,8 +10,6 @@ Messages may be reordered, and lost or duplicated within budgets. The sender ret
 acknowledged, so the receiver must acknowledge duplicates too. There is one sender.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -14,8 +14,6 @@ so there are no zombie leaders, and no fencing of fetches by epoch (KIP-320). Di
 may shrink to the leader alone (`min.insync.replicas=1`).
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import Count, Model, Node, action, always, mutant, param, require, sometimes, var

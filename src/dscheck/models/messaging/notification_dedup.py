@@ -8,8 +8,6 @@ event: neither the attempt, nor the recipient, who may get two parcels on one da
 The provider keeps its keys forever here. Without such keys, exactly-once delivery is impossible.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -12,8 +12,6 @@ In the choreography, the shop sends the order only once; if it is lost, no step 
 outcome. Left out: steps that cannot be compensated, and isolation between sagas.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

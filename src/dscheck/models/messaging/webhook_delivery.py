@@ -8,8 +8,6 @@ The endpoint also verifies signatures, so forged events have no effect, and appe
 There is one order, and retries never end.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -9,8 +9,6 @@ There are no clocks: the timeout may expire at any time, so a good job can be de
 was done or not. Jobs are unordered.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

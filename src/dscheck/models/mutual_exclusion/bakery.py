@@ -8,8 +8,6 @@ After the PlusCal algorithm `Bakery` (Lamport) of the TLA+ examples, with atomic
 reads or writes one shared variable. Numbers grow without limit, so each thread enters only a few times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar
 

@@ -6,8 +6,6 @@ acknowledged it and no earlier request is in its queue. Channels are reliable an
 timestamps, and crashes are left out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

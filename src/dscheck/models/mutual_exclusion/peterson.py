@@ -12,8 +12,6 @@ states and transitions. Memory is sequentially consistent here. Real processors 
 need fences.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NewType
 
 from dscheck import (

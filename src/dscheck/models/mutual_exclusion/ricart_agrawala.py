@@ -5,8 +5,6 @@ It then defers its reply until it has left the critical section. So an entry tak
 node, where Lamport's algorithm takes three. Channels are reliable but may reorder, and crashes are left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any, ClassVar
 

@@ -14,8 +14,6 @@ later read could return the older one: a new-old inversion.
 A crashed server is a slow one. Left out: recovery, bounded timestamps and reconfiguration.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NamedTuple
 
 from dscheck import (

@@ -10,8 +10,6 @@ The protocol is inherited from `abd_register`. A client's `turn` numbers its ope
 replied, and `newest` the newest value among their replies.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import Count, always, lemma, linearizable, mutant, param, sequentially_consistent, var

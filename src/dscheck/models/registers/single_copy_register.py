@@ -4,8 +4,6 @@ After the example of the same name in Stateright (Nadal 2020). Every client writ
 reads. With two servers, a client may read from the one that lacks its write.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -9,8 +9,6 @@ replicates it with Paxos). Here all servers and clients see a new chain at once.
 and the Sent lists, so a predecessor resends its whole history; extending the chain; and retries of clients.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

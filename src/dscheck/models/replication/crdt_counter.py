@@ -9,8 +9,6 @@ A merge here transfers the entries of one replica, not the whole vectors, and re
 state. The set of replicas is fixed.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -8,8 +8,6 @@ There is one element, because elements are independent. A merge transfers one ta
 never garbage-collected.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

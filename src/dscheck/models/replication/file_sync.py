@@ -11,8 +11,6 @@ Such a copy has "conflicted copy" in its name in Dropbox, and "sync-conflict" in
 There is one file, conflict copies are never edited, and deletions are remembered forever.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

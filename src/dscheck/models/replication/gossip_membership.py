@@ -9,8 +9,6 @@ piggybacking, and joins. Messages are never corrupted. In July 2008 Amazon S3 wa
 gossip messages with single-bit errors had spread a wrong state.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import (

@@ -9,8 +9,6 @@ paper has a physical part and a counter.
 One of two concurrent writes is still lost; `version_vectors` keeps both.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import (

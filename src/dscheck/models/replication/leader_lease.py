@@ -10,8 +10,6 @@ steps that stand for any consensus protocol: a new leader has all committed writ
 can commit. Leadership transfer is left out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

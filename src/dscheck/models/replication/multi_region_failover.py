@@ -13,8 +13,6 @@ under a lease. The lease itself is left out (see `leader_lease`): the secondary 
 the routing of clients (see `dns_failover`).
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -11,8 +11,6 @@ In October 2018 a data centre of GitHub was partitioned for 43 seconds. Replicas
 promoted without the latest writes, and reconciling the databases took a day.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -13,8 +13,6 @@ There is one writer, and a read with its repair is one step. Left out: concurren
 `last_write_wins`), anti-entropy, and asynchronous repair after the reply, as in Dynamo.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import ClassVar
 

@@ -10,8 +10,6 @@ was stopped. The site was down until the pair was repaired.
 An election is one step, there is one partition, and servers do not crash.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -13,8 +13,6 @@ After Parker et al., "Detection of Mutual Inconsistency in Distributed Systems",
 client writes once. A replica has one vector for all its siblings. Left out: deletes, and pruning of vectors.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import (

@@ -26,8 +26,6 @@ ignores that message needs the paper's rule.
 A sent message stays in the network, so a replica counts a quorum's messages there instead of storing them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import ClassVar, Literal, TypeVar

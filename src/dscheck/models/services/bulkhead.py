@@ -11,8 +11,6 @@ pool has the same problem.
 A request that finds no free slot waits without holding one; queues and rejections are left out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -10,8 +10,6 @@ There is one key and one cache server. Left out: serving stale values while a le
 (see `read_replica_cache`).
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -8,8 +8,6 @@ all clients queried the databases at once to repair a bad cached value.
 There is one key, and its value is left out; `cache_aside` covers stale values.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

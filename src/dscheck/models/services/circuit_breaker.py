@@ -7,8 +7,6 @@ at once. After a pause it is half-open and admits one trial call, whose outcome 
 Left out: timers, failure rates over a sliding window, and fallbacks.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

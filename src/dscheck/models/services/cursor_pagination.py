@@ -7,8 +7,6 @@ exactly once, and any other row at most once.
 Each page is read atomically, and sort keys never change.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import Count, Model, action, always, each, mutant, param, require, sometimes, var

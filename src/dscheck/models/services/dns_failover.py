@@ -8,8 +8,6 @@ There is one resolver, queries take no time, and all clocks run at the same rate
 and connections that stay open to the old address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar, Literal
 

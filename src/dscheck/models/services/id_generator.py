@@ -8,8 +8,6 @@ Unlike Snowflake, which keeps them in memory, this model stores the timestamp an
 with every id. Left out: the assignment of worker ids, and the bit layout.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import (

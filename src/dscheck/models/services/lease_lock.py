@@ -9,8 +9,6 @@ The storage checks the tokens of reads as well as writes, which a read-modify-wr
 and release of leases, and replication of the lock service.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -12,8 +12,6 @@ Time is discrete, and a request is represented only by its arrival time. Rejecte
 there is no backoff.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

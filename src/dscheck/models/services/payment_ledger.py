@@ -10,8 +10,6 @@ Keys never expire, and no external bank takes part. One customer buys one item, 
 message is modelled as one that is delayed forever.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -8,8 +8,6 @@ Around the boundary between two windows, twice the limit can pass in a short tim
 buckets, which limit such bursts, are left out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

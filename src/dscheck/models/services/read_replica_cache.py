@@ -14,8 +14,6 @@ There is one key, whose values are represented by their versions. A local write 
 invalidates in one step, where the paper has three.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

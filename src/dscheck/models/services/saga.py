@@ -11,8 +11,6 @@ here; `saga_orchestrator` has the sequential form. Left out: save-points, forwar
 isolation between concurrent sagas. A refusal is modelled as a timeout: the orchestrator aborts in both cases.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -10,8 +10,6 @@ is one document, no change is lost, and a tombstone stays until no change is in 
 timer instead; `EarlyTombstoneRemoval` shows a change that outlasts it.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

@@ -12,8 +12,6 @@ Left out: replication of the registry, the start of new instances, and timers. T
 self-preservation is one half here, and 85 % by default in Eureka.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

@@ -9,8 +9,6 @@ Patterns", 2018, chapter 3). The order of events is left out; see `dual_write`.
 With n orders, one consumer, one crash and no duplicate there are 6^n + 10^n states.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NewType
 
 from dscheck import (

@@ -8,8 +8,6 @@ Every page links to all others, and the frontier has a perfect failure detector.
 between requests, and robots.txt.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal, NewType
 
 from dscheck import (

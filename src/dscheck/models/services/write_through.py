@@ -9,8 +9,6 @@ The cache is only eventually consistent: after an entry expires, a slow client c
 `cache_aside` prevents that with leases. There is one key, and values are represented by their versions.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck import (

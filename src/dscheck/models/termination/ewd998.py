@@ -13,8 +13,6 @@ the TLA+ examples. `read_event` translates the log that comes with that specific
 `dscheck follow`.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Literal
 
 from dscheck import (

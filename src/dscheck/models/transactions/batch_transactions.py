@@ -10,8 +10,6 @@ With `--whole` the server applies all items or none. That makes it safe to resen
 that timed out.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import Count, Model, Node, action, always, eventually, mutant, param, require, sometimes, var

@@ -12,8 +12,6 @@ Every transaction writes all items. t1 has an earlier timestamp than t2, whichev
 conditions (CheckItem and the preconditions of writes), deletes, and operations outside transactions.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

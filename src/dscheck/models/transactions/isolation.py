@@ -21,8 +21,6 @@ covers only a search that is repeated (A3). Write skew on a predicate (G2) is ca
 `serializable`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import ClassVar, Literal, NewType
 

@@ -5,8 +5,6 @@ ANSI SQL Isolation Levels", 1995). There are three remedies: optimistic concurre
 compare-and-set (CAS) on the value, and a pessimistic lock from the read to the write.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, NamedTuple
 
 from dscheck import (

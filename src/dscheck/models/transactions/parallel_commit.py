@@ -15,8 +15,6 @@ There is one transaction. An attempt stands for both its epoch and its timestamp
 intents. Left out: read refreshes, write pipelining and intent resolution.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

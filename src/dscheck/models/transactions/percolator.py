@@ -15,8 +15,6 @@ time. Left out: values, lock leases, delayed or repeated prewrites with TiDB's r
 observers.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final, NewType
 
 from dscheck import (

@@ -9,8 +9,6 @@ serializable. Timestamps are positions in the commit order. Left out: predicates
 voluntary aborts. Serializable snapshot isolation (SSI), which prevents write skew, is not modelled.
 """
 
-from __future__ import annotations
-
 from itertools import permutations
 from typing import ClassVar, Literal, NewType
 

@@ -9,8 +9,6 @@ Failed jobs leave orphan files. Garbage collection can distinguish them from unc
 its retention period must exceed the longest job. Left out: deletes, compaction and snapshot expiry.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

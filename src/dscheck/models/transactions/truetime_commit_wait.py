@@ -14,8 +14,6 @@ Each transaction has its own coordinator, with a constant clock offset. Left out
 Paxos, two-phase commit, and read-only transactions.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import Count, Model, Node, action, always, choose, mutant, param, require, sometimes, var

@@ -12,8 +12,6 @@ PREPARE in MySQL. There is one transaction, and a call with its reply is one ste
 one-phase optimizations.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 from dscheck import (

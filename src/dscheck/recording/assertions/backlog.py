@@ -12,8 +12,6 @@ The first of these may also hide a worker that is idle. So a check that has not 
 limit is *stalled*, and leaves the run undecided if it passes later.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Finds and instruments the assertions of a workload's class, and of the user's functions that it names."""
 
-from __future__ import annotations
-
 import inspect
 import linecache
 import re

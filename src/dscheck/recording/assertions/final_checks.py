@@ -6,8 +6,6 @@ A later call may still fail because of an earlier one. It shows a violation only
 for a node where it has passed before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -12,8 +12,6 @@ details: {"order": 7}
 in api
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping

@@ -8,8 +8,6 @@ method that drains a queue into `self.received` may lose a job in a failed reque
 Both show in the sizes of the workload's collections. Changes to the system's data are not noticed.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterator, Sized
 from logging import Logger

@@ -8,8 +8,6 @@
 [('never reached: `assert shipped`', 'never-reached:shipped')]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple

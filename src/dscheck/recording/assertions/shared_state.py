@@ -4,8 +4,6 @@ With `placed = set()` in the class, the second run of a search would miss the or
 servers are new. That assertion fails, but shows no fault of the system.
 """
 
-from __future__ import annotations
-
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from numbers import Number
 from types import FunctionType

@@ -14,8 +14,6 @@ The counts show whether a run has reached any assertion, and so has tested somet
 count too, but would slow down every call, and displace debuggers.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -5,8 +5,6 @@ in a client library, or in a method of the system's class, may only stand for a 
 finding, but the run cannot pass with it.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Callable, Iterator

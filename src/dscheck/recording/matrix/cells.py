@@ -4,8 +4,6 @@ For example, the mark `va` in the column of lost updates says that the level pre
 database aborted a transaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -8,8 +8,6 @@ But a slow step may be waiting for a lock, or the machine may be busy. To distin
 updates an unrelated table: if its updates finish and the step does not, the step is blocked.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait

@@ -7,8 +7,6 @@
 A row takes seconds to compute, so the text is printed row by row, in columns of a fixed width.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from html import escape

@@ -12,8 +12,6 @@ The schedules are those of Hermitage (Martin Kleppmann, 2014), which follows Ady
 P2.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing

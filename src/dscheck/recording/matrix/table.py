@@ -10,8 +10,6 @@ first that shows the anomaly. The cell's mark is:
 A `v` or `?` is followed by `w` if a transaction waited for a lock, and by `a` if one was aborted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace

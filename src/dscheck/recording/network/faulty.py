@@ -5,8 +5,6 @@ controlled through its standard input. For example, `shape(loss=0.3)` sends it t
 then drops 30% of the packets, and replies with the number of packets that faults have affected so far.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@
 '127.0.0.1 db\\n::1 localhost\\n'
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Systems start their servers and open their connections through a `Host`. So the 
 subclasses in `namespaces` and `proxies`, which route the traffic through a process that injects faults.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Sequence
 from typing import Any

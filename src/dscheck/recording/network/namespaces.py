@@ -11,8 +11,6 @@ A client that uses `open_connection` connects from inside its node's namespace, 
 isolated leader. All this also works in a user namespace.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -8,8 +8,6 @@ This only works for systems whose nodes can advertise a different address, and i
 packets. A single node has no peers, so it always gets a proxy, whose faults act between it and its clients.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from typing import Final

@@ -19,8 +19,6 @@ The process that has connected is the owner of the socket, from /proc/net/tcp or
 unknown one is closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

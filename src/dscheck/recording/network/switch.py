@@ -16,8 +16,6 @@ is closed, which also removes the devices.
 To reset a connection, it drops a packet and forges a TCP reset to each side.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import select

@@ -1,7 +1,5 @@
 """The base class for a user's system whose nodes have roles: services, and the databases that they use."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

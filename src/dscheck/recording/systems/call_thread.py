@@ -4,8 +4,6 @@ A blocked call cannot be interrupted. So all calls of a client run in one furthe
 if it takes too long. That also suits libraries whose clients belong to one thread or to one event loop.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future

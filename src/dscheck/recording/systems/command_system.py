@@ -1,7 +1,5 @@
 """What `LibrarySystem` and `JsonLinesSystem` share: each node is one command, and may claim to lead."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 

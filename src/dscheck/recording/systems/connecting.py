@@ -8,8 +8,6 @@ A driver's error is shortened for the user, and gets advice:
 'check the host and the port, and that the server is running'
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final

@@ -1,7 +1,5 @@
 """The base class for sessions on queues that redeliver a job until it is acknowledged."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ Operations run on the clients' host, which no fault reaches. In a simulation, th
 of each node's folder. So such an operation survives every fault, whatever its bugs.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -11,8 +11,6 @@ No audit event shows a send, so a profile function follows the user's method unt
 profiler, all such refusals are indeterminate.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import threading

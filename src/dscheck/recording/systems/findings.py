@@ -5,8 +5,6 @@ level. So the client code that notices the loss raises a `FindingError`. That en
 stored in the history's header, and `dscheck verify` reports it as a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import pairwise
 from typing import ClassVar, Final

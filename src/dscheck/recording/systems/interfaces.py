@@ -7,8 +7,6 @@ it:
 'the workload queue'
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError

@@ -9,8 +9,6 @@ Traceback (most recent call last):
 dscheck.common.errors.DscheckError: the system rejects `GTE 7`: unknown command
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.errors import DscheckError

@@ -1,7 +1,5 @@
 """Starts and reaches a built-in system for a caller outside of a test run, as `@interleavings` is."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any

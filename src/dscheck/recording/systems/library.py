@@ -1,7 +1,5 @@
 """The base class for a user's system that consists of a command line and a few calls of a client library."""
 
-from __future__ import annotations
-
 import subprocess
 from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence

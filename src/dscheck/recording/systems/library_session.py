@@ -7,8 +7,6 @@ raises one of `errors`, or does not return     has an unknown outcome, and the c
 raises or returns anything else                ends the run with an error, which says what to change
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The base class for user-defined systems whose nodes speak a JSON Lines protocol over TCP."""
 
-from __future__ import annotations
-
 import json
 import re
 from abc import abstractmethod

@@ -9,8 +9,6 @@ A repeated write can take effect twice, and would then look like an anomaly of t
 protocol. It looks for the number in common encodings, so it finds nothing in encrypted traffic.
 """
 
-from __future__ import annotations
-
 import socket
 from base64 import b64encode
 from contextlib import suppress

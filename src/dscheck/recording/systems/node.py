@@ -1,7 +1,5 @@
 """The addresses and the folder of one node of a `LibrarySystem`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Final

@@ -6,8 +6,6 @@ A word with white space or a semicolon may be a script, whose shell finds the va
 ['serve', '--bind=:80', '800', '$PORTAL', 'PORT=1; echo $PORT']
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -9,8 +9,6 @@ Traceback (most recent call last):
 dscheck.common.errors.DscheckError: Redis 6.0.16 is too old: use Redis 6.2 or later
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The declaration of an application's roles, and the addresses that their commands can name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field

@@ -13,8 +13,6 @@ Settings of addresses and files are reserved, because they could expose a server
 run's folder. `SettingRules` refuses them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass

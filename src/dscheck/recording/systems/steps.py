@@ -10,8 +10,6 @@ With `--fault compact`, real and simulated runs call that method through `call_s
 servers, and so make nodes absent.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any, Final

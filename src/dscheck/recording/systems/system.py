@@ -4,8 +4,6 @@ A run enters `System.started`, which calls the subclass's `start`, and later `st
 gets a `Session`, on which the workload calls methods such as `read` and `write`.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 import socket

@@ -8,8 +8,6 @@ A URL may name several nodes, which share the scheme, the login and the path:
 A URL may also contain a password, so every error here masks it, and none is chained to a parser's error.
 """
 
-from __future__ import annotations
-
 import configparser
 import os
 import re

@@ -4,8 +4,6 @@ Each `client.call` block is one database transaction. The blocks read and then w
 so they are correct only if the isolation level is strong enough.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from dscheck.recording.runtime import monotonic_ns

@@ -15,8 +15,6 @@ clients have completed decides the round and its phase, so that all are in the s
     from step 96    the same in the folder 1/
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar, Final, cast
 

@@ -1,7 +1,5 @@
 """Workloads of mutual exclusion: a lock with fencing tokens, and a lease."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import ClassVar, Final
 

@@ -1,7 +1,5 @@
 """Workloads that deliver messages: a job queue, a transactional outbox, and a log."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck.recording.systems.findings import ProtocolError

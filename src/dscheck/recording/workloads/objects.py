@@ -1,7 +1,5 @@
 """Workloads of single operations on registers, counters and sets."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import ClassVar
 

@@ -6,8 +6,6 @@ A call selects its keys by {"key": k}, {"prefix": p}, or {"start": a, "end": b}.
 page, where 0 means no limit.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.recording.systems.key_value.etcd import EtcdSession

@@ -5,8 +5,6 @@ records the events of its watch. Calls and results are those of the data type `v
 entry's `version` is the revision of its last change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, ClassVar, Final
 

@@ -6,8 +6,6 @@ access in the history. So this line reads a key, and records the value:
     transaction.read(key, client.session.read(key))
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.histories.capture.recorder import Transaction

@@ -4,8 +4,6 @@ The checker finds wrong events later. A watch that falls silent or is cancelled 
 to check, so the watcher raises `ProtocolError`. One valid cause is a compaction.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

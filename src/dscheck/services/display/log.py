@@ -1,7 +1,5 @@
 """A log in a trace: its records by partition, the committed offsets, and what each consumer is assigned."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, Self
 

@@ -1,7 +1,5 @@
 """A queue in a trace: its messages that are ready, in flight at a consumer, and dead."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, NamedTuple, Self

@@ -10,8 +10,6 @@ The changes of a step are the differences between two states. So if a commit let
 too, a row that both have written shows one change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, Self
 

@@ -4,8 +4,6 @@ A session records whom it waits for, but not always why, since that would cost t
 found again here, from the statement and the locks of the holder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A store in a trace: what its public variables `data` and `expiring` do not show."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from dscheck.checker.notation.presentation import Presentation

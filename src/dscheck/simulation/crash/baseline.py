@@ -1,7 +1,5 @@
 """Runs the command and the check without a fault. A later failure means something only if both work."""
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ while that run and the check are the same. `describe_subject` and the digests of
 that.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

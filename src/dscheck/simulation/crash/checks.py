@@ -7,8 +7,6 @@ The check learns from its environment what the command had reported before the f
     DSCHECK_STATUS         its exit status; empty if it had not ended
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from hashlib import sha256

@@ -9,8 +9,6 @@ The bare name of the folder stays, since it may be any word, as in `git config`.
 only if the command does not work otherwise.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -7,8 +7,6 @@ entries that differ, or that it names.
     content.changes    # {"a": Entry(mode, b"new"), "old": None}, if the folder has `old` but no `a.tmp`
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

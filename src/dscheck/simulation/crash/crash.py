@@ -1,7 +1,5 @@
 """The function `crash`: establishes the baseline, and then tests each fault until it is done or stopped."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext

@@ -4,8 +4,6 @@ The outcomes of a power loss are tried with the simplest first. So if one with l
 without that loss has passed, and the names are the cause.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The account of a crash test: what was tried and assumed, and what the simulation could not follow."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Collection, Iterator, Sequence, Set

@@ -4,8 +4,6 @@ A kill and a power loss end the command, so one run gives their states at all po
 failed sync the command goes on, so each point needs a run of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field

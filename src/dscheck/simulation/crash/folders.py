@@ -3,8 +3,6 @@
 A file is read only when its content is needed, which for most files of a large folder is never.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

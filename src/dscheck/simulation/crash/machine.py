@@ -9,8 +9,6 @@ gets another inode, and a folder cannot be renamed. So a run that has touched an
 discarded, and repeated with that entry copied beforehand; see `list_uncopied`.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

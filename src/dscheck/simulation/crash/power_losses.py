@@ -12,8 +12,6 @@ journal, with one variant of each file. They are tried with the simplest first:
     each prefix    all other combinations if they are few; else each file's second variant, third, ...
 """
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """The options of `crash`, each declared once with its flag and its help."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from os import PathLike

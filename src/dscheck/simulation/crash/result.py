@@ -1,7 +1,5 @@
 """The result of `crash`, and its report."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -10,8 +10,6 @@
 Every run has the same seed, so the points of one are those of the next.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from enum import Enum, auto

@@ -4,8 +4,6 @@ Many points come from a loop, and one round of it is much like the next. So the 
 operation and its two neighbours. Each group gives its first point, then its last, and then ever more between.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence

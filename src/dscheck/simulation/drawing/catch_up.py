@@ -11,8 +11,6 @@ Before the first episode, all nodes crash at once: what the setup has created la
 and no later entry of a log confirms it. The numbers are heuristics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import Final

@@ -7,8 +7,6 @@
 A step says only when a node is called. What the call does follows from the seed and the step's number.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Final

@@ -6,8 +6,6 @@ until the rule fires again" is:
     FaultRule((Action("partition"),), interval=2 * SECOND, cause="broadcast", lag=20 * MILLISECOND)
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -11,8 +11,6 @@ The seed's `Style` has its own factors for the length and the calls, and its own
 keys. The factors in this file are empirical.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Final

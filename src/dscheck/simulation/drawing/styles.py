@@ -28,8 +28,6 @@ A forgotten vote matters only if two quorums have no other node in common. Resta
 ever meet that condition, which is why two styles cut the other links first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from random import Random

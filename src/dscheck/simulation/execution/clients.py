@@ -14,8 +14,6 @@ Three types are called a client here. `_ClientState` is the client itself, such 
 its process in the history, and `Client` is the interface that the workload's code gets for one step.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ got the reply
 >>> coroutine.close()
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from threading import Thread

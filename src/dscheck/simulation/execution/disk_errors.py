@@ -9,8 +9,6 @@ So a program may react in any way, except by acknowledging what it has not store
 error is not restarted. The supervisor chooses the calls; see "Disk errors" in docs/design/supervisor.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -7,8 +7,6 @@ Each line is one message. Its addresses name nodes (n0), clients (c1) or service
 b'{"src":"n0","dest":"c1","body":{"type":"read_ok"}}'
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container

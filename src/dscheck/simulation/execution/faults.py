@@ -13,8 +13,6 @@ A node may run ahead of the run's clock, and a fault would then come too late fo
 time of a step to the nodes' `fault_times`, at which they stop, and `prepare` removes it.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

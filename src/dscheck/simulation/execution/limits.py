@@ -11,8 +11,6 @@ The limit on output works in the same way, but there a burst is what one node wr
 the previous one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

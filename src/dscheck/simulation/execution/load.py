@@ -4,8 +4,6 @@ This class supplies the evidence for the recovery phase. For example, if `cas` s
 ended but has not since, `list_unrecovered` names it, and the harness goes on probing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

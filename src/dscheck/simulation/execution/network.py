@@ -21,8 +21,6 @@ incarnation, the number of times that it has been killed:
     n1 sends in_reply_to 1       `send` sets `requester_incarnation` to 0, so n0 can discard the reply
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

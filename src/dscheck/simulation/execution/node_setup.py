@@ -18,8 +18,6 @@ finish its setup, so they are not held forever. During a setup, a message is del
 A `topology` that fails after a restart is repeated.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -12,8 +12,6 @@ as a slower network would. But it must not run past one of its faults. The lead 
 trigger, it is at most 0.2 ms.
 """
 
-from __future__ import annotations
-
 import signal
 from collections import defaultdict, deque
 from collections.abc import Callable, Sequence

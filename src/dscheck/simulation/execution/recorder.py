@@ -4,8 +4,6 @@ Workloads record their calls through the same interface as in a real run. Only o
 the simulation sets `current_client` before it resumes one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

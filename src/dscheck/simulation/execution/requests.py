@@ -16,8 +16,6 @@ Requests that were sent at nearly the same time do not settle each other. If thr
 the second is answered, the node may be stuck in either of the others, and must answer a fourth.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import Final

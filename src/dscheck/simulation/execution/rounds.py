@@ -17,8 +17,6 @@ The chances and ranges in this module are heuristics. A change of one, or of the
 the run of every seed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable
 from dataclasses import replace

@@ -10,8 +10,6 @@ A workload calls `NodeSession.request`. For the request `{"type": "read"}`, the 
     {"type": "write_ok"}                raises MalformedReplyError    the node has a bug, and the run ends
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple

@@ -11,8 +11,6 @@ A failure of a node, or a limit, ends the run at once by raising `RunEnded`. In 
 `Run`, with the history, all messages, and a plan that repeats it.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing

@@ -14,8 +14,6 @@
 The stores hold keys and values as canonical JSON text, and None stands for a missing key.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict, deque
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@
 {'n0': ['n1'], 'n1': ['n0', 'n2'], 'n2': ['n1']}
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from math import isqrt

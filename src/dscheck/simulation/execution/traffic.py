@@ -18,8 +18,6 @@ a candidate's request for votes.
 Above, the first heartbeat is an onset, the second completes a broadcast, and the third is nothing new.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Sequence
 from typing import Final, NamedTuple

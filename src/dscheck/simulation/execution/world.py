@@ -10,8 +10,6 @@ A world creates them, and routes each message that arrives by its `dest`:
 That is `MaelstromWorld`. Real servers have another subclass of `World`, in `servers/world.py`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, Final, Protocol

@@ -4,8 +4,6 @@ Most are constant. But a program may look up any user, group or host name of its
 *tables* of those are made from the host's. A saved run keeps them for a replay on another computer.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

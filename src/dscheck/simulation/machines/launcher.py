@@ -28,8 +28,6 @@ made from them would repeat, which is a false alarm. Forking before those reads 
 CPython draws its hash seed first of all.
 """
 
-from __future__ import annotations
-
 import _imp
 import errno
 import marshal

@@ -5,8 +5,6 @@ Each node starts in an empty folder of its own. So in /project, `Program.resolve
     python3 ./node.py serve    into    /usr/bin/python3 /project/node.py serve
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

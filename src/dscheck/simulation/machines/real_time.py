@@ -7,8 +7,6 @@ Polling makes the triggers of faults inexact. Each program has its own working f
 faults `clock`, `power` and `disk-error` are not injected, so a simulation that asks for them cannot pass.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -4,8 +4,6 @@
 'personality failed: Operation not permitted; in Docker, use `docker run --security-opt seccomp=unconfined`'
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from typing import Final, NamedTuple

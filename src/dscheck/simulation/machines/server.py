@@ -7,8 +7,6 @@ Commands and files name the working directory by a path that is common to all ma
 each machine's directory has a path of its own, which replaces the common one on the way in, and back.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from typing import Final, NamedTuple

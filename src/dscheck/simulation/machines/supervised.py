@@ -6,8 +6,6 @@ Each method of a machine is one request and its reply; see also docs/design/supe
     machine.run(...)  sends a binary request for a turn
 """
 
-from __future__ import annotations
-
 import marshal
 import os
 import re

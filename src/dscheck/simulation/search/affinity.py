@@ -1,7 +1,5 @@
 """Pinning to one core. Only one thread of a run works at a time, and a switch within a core is cheaper."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

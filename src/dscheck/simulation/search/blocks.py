@@ -16,8 +16,6 @@ the next block is smaller:
 The update is that of probabilistic delta debugging.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import prod
 from typing import Final

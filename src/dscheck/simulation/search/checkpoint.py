@@ -11,8 +11,6 @@ The summaries count only for the same system. Each search repeats the survey, an
 that has other commands, calls or events, or if any file that a stored run has read has changed.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

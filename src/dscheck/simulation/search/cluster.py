@@ -6,8 +6,6 @@ folder. A machine that does not have identical files at the same paths unpacks t
 and runs `python /tmp/dscheck-1234/project/raft/node.py`. The interpreter must be installed there.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

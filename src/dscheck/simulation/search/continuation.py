@@ -1,7 +1,5 @@
 """What a report says of a partial pass: how long the rest would take, and how to continue."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ A run is viewed as several streams of events, such as the system calls of n1, or
 compared by itself, and the earliest difference is reported.
 """
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The run that failed, and the part of the report that explains a failed or undecided run."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

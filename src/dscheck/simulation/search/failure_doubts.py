@@ -3,8 +3,6 @@
 For example, a node may hang only because it waits for a system call that is not simulated.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -13,8 +13,6 @@ The events are the kinds of message that a node sent and received, writes, renam
 and crashes. One is routine if the node has just had it, and has not crashed since.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, deque
 from collections.abc import Iterator

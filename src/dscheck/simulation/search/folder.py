@@ -12,8 +12,6 @@ lin-kv-17/
 Secrets are masked in all of them. A replay takes those of the plan from the environment.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator, Mapping

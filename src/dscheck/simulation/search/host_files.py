@@ -7,8 +7,6 @@ A saved folder has their digests, so that a replay that differs can name the fir
 A file that has only moved, with its name and content, is the same file.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -4,8 +4,6 @@
 'use nodes'
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from typing import Final

@@ -4,8 +4,6 @@
 the others, such as `runs` and `shrink`, control the search.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Sequence

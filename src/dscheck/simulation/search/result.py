@@ -9,8 +9,6 @@ The report has five parts:
 5. what to do next, such as the command for a replay. The page also has a sequence diagram.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace

@@ -7,8 +7,6 @@ reported.
 Seeds before the range may run too, as possible parents of variations. They are not counted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, suppress
 from dataclasses import replace

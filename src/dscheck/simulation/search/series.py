@@ -16,8 +16,6 @@ set of possible parents. Seeds come in independent *series* of 50, with *generat
 A search that begins at seed 12 thus runs 0 to 9 first, without counting them.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -17,8 +17,6 @@ Failure is not monotone: a plan may pass although a part of it fails. So a candi
 plan only after its own run has shown the same anomaly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from math import inf

@@ -1,7 +1,5 @@
 """Report a program or a server that cannot be started, and quote the end of a node's log."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from itertools import groupby

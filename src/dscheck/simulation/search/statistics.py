@@ -3,8 +3,6 @@
 Latencies are kept as histograms, so that their quantiles can be computed over all runs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

@@ -11,8 +11,6 @@ Take 100 runs with `--fault kill`, of which none failed. The verdict is still un
 A run whose doubts the user accepts has passed, and the account lists them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ with open_runner(setup) as runner:
 trial.status    # "passed", "failed", "vacuous" or "undecided"
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the witness of a trial's violation, for its report and for shrinking."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.consistency.reports.anomaly_groups import group_anomalies

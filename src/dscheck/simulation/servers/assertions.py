@@ -4,8 +4,6 @@ The supervisor captures each write to `ASSERTIONS_FILE`, and passes it on as a c
 prefix. Both constants are also in its `streams.rs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import Final
 

@@ -10,8 +10,6 @@ That code is the user's own files, and those of the system's and the workload's 
 installed. A library keeps the real clock, unless that code passes it one of these functions.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping

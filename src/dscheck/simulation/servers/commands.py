@@ -6,8 +6,6 @@ The supervisor passes a command's output and its exit status on as chunks of the
 A command is a further process of the node's machine, whose exit ends only the turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import count

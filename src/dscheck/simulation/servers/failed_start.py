@@ -1,7 +1,5 @@
 """Keeps the logs of servers whose setup fails, which happens before there is a run that could be saved."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 

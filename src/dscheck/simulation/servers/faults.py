@@ -7,8 +7,6 @@ The fault `failover` is a partition that isolates the primary. Just before it is
 that it has cut off is promoted, so writes that only the old primary has may be lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial

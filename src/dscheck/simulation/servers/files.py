@@ -9,8 +9,6 @@ replaces the real one in commands and in text files:
 'dir /tmp/dscheck-node/data'
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence

@@ -18,8 +18,6 @@ may be on a node that serves no reads. The violation of a level that does not de
 counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import count

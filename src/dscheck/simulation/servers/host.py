@@ -3,8 +3,6 @@
 Without namespaces, a server still has its own folder and simulated TCP, but no UDP and no System V memory.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from shutil import rmtree

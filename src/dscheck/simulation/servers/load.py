@@ -8,8 +8,6 @@ Each call in the plan is a workload step. For step 7 on n1, `ServerLoad`
     4. repeats the step on another node, if n1 has replied that it is not the leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

@@ -12,8 +12,6 @@ A turn may run ahead of the run's clock. So output is scheduled for the time at 
 follows from a fault waits for the latest such time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

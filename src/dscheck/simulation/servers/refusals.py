@@ -4,8 +4,6 @@
 DscheckError('cannot simulate redis: it stops a server itself')
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -12,8 +12,6 @@ While a fault waits, each turn ends with the first segment or notice, before the
     after a change     in the call that has changed the file, such as a write or a rename
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from typing import Any

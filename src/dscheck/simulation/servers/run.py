@@ -6,8 +6,6 @@
 3. The base class `Execution` runs the plan and the recovery phase.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import closing
 from dataclasses import replace

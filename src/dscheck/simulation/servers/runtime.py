@@ -18,8 +18,6 @@ A run has three phases:
     3. The caller sets `is_set_up`, and the workload begins. Only an own step may then start a server.
 """
 
-from __future__ import annotations
-
 import socket
 import stat
 import sys

@@ -9,8 +9,6 @@ True
 b'{"src":"c1","dest":"n0","body":{"type":"send <8","port":6379,"bytes":5,"text":"GET x","msg_id":1}}'
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from functools import lru_cache
 from json.encoder import encode_basestring_ascii

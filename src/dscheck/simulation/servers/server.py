@@ -1,7 +1,5 @@
 """The `Server` that a system's code gets in a simulation: its commands run on a simulated machine."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -3,8 +3,6 @@
 A saved plan.json has two further fields for it, `system` and `load`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@
 shrinking and the result are then those of `dscheck simulate`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

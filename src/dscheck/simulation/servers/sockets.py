@@ -9,8 +9,6 @@ with the simulated network, and suspends the client's task where a real socket w
     close      sends CLOSE
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import os

@@ -6,8 +6,6 @@ which need not tolerate that. The workload prepares its data only when these fau
 A node that exits after such a fault, or is not ready within twice `--start-timeout`, has failed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final, cast
 

@@ -5,8 +5,6 @@ To the nemesis, a step is a fault that lasts until its method returns. Like an o
 step at a time: a step that is due during another is skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextvars import ContextVar
 from functools import cache

@@ -1,7 +1,5 @@
 """Which system `record --simulate` runs, and with which options. The file of a saved run stores this."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field

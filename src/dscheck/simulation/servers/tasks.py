@@ -7,8 +7,6 @@ For a client that reads from a socket:
     3. The reply arrives, and the socket calls `wake`. The task runs until it waits again, or ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

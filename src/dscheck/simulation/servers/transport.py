@@ -18,8 +18,6 @@ Sending no acknowledgements halves the traffic, and keeps them out of diagrams. 
 with its next input, and gets a turn for them only if its send buffer is full.
 """
 
-from __future__ import annotations
-
 import errno
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterator

@@ -9,8 +9,6 @@ Hosts are numbered by the last byte of their address: n0 is host 1, n1 is host 2
 `SupervisedHost` is no such host: it creates the machines.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import Counter

@@ -9,8 +9,6 @@ The run's history goes to `verify`. `final_reads` then corrects the result for r
 crash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final

@@ -5,8 +5,6 @@
   crash the final reads must also show all acknowledged writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import fields, replace
 from typing import Final

@@ -3,8 +3,6 @@
 The user may request some, as in `--consistency serializable`. Otherwise the workload names its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace

@@ -10,8 +10,6 @@ isolation. The default levels are those that `verify` checks if none is requeste
   3. In that second case, replicas whose final reads differ after a fault are a violation too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -18,8 +18,6 @@ docs/reference/versioned-kv.md defines all fields and short forms. The functions
 A map is given as a dict or as `Fields`, and a list as a tuple.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError

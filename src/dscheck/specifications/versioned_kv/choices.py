@@ -7,8 +7,6 @@ the id of a lease that the store chooses, and for a `put` whose value was not re
 A history shows which values its calls mention, and a model must list its versions in `known_versions`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -14,8 +14,6 @@ Under the rule `revisions`, changes outside the history may raise the store revi
 rise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 

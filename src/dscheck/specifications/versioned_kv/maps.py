@@ -1,7 +1,5 @@
 """Immutable maps, for the arguments and results of calls in a model, which must be hashable."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

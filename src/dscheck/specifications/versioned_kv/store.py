@@ -7,8 +7,6 @@
 Entries and leases are kept sorted, so that equal stores are one state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, Final, NamedTuple

@@ -6,8 +6,6 @@ An outcome is a sentence, and a name has hyphens in place of spaces:
 Acceptance(outcomes=('more calls of mailer.send',), doubts=('always-raised:close',))
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Iterator
 from typing import Final, NamedTuple

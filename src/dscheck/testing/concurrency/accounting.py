@@ -5,8 +5,6 @@ Cache: no violation found
   assumed   clients are threads
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -18,8 +18,6 @@ directly. If the call turns out to need a loop, the client raises `NeedsLoop`. T
 that member in `loop_members`, and the thread passes each call of it to the loop and waits for the result.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

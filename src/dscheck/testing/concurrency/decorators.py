@@ -1,7 +1,5 @@
 """Decorators that turn a test that returns an object into a concurrency test of that object."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Unpack

@@ -11,8 +11,6 @@ If some outcomes do no harm, give the test's decorator this argument, with only 
     ]
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Final

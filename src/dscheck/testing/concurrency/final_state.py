@@ -10,8 +10,6 @@ pattern of a lost update: one thread or task reads the attribute, another writes
 The value then becomes the result of one more call, which a sequential order must reproduce like the others.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, field

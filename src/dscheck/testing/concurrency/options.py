@@ -1,7 +1,5 @@
 """The options of a concurrency test, as in `@linearizable(methods=["put", "get"], clients=2)`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from types import ModuleType
 from typing import Any, Final, TypedDict

@@ -16,8 +16,6 @@ If every call has returned None, the stages run again, and clients also read the
 The search goes on after a violation, so that it hides no other. The violations are shrunk at the end.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

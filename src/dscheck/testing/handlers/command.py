@@ -1,7 +1,5 @@
 """`command`, a handler that runs a program to its end."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """What the schedules of a test have covered, and the summary of a pass."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """`@interleavings` and `concurrently`."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial, wraps
 from types import ModuleType

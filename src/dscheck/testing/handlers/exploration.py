@@ -14,8 +14,6 @@ interact in some other way, such as through memory, and it does not count as com
 request uses a function that is not known to be harmless.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress

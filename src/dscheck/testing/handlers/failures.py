@@ -1,7 +1,5 @@
 """What is wrong with a run: a hang, an exception, or an outcome that no serial order has."""
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Container, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The options of `@interleavings`, which documents them, and their validation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ real ones, unless another has read it at the same places and times. If a repetit
 clock matters, and the whole search runs again with real sleeps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Final, NamedTuple
 

@@ -9,8 +9,6 @@ Footprints may be too large, and by different amounts in different runs. So each
 those that no other conflict implies. And a choice keeps the sleep set with which it was first reached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from heapq import heappop, heappush

@@ -7,8 +7,6 @@
 A row has one request, which may reach into the next column. `pytest -v` adds what was abridged.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Runs the serial orders of a test and then its schedules, and confirms a failure before it is reported."""
 
-from __future__ import annotations
-
 import gc
 import inspect
 import random

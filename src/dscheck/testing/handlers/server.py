@@ -1,7 +1,5 @@
 """`serve`, which starts a user's HTTP server, and a small client for it."""
 
-from __future__ import annotations
-
 import json as json_module
 import os
 import socket

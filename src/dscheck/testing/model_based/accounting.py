@@ -7,8 +7,6 @@
 An action or a path that may be reachable but was not taken is a doubt. The other omissions are only listed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Ends a call of a Python adapter that hangs. Only the main thread can be interrupted."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager

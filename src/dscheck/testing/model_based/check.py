@@ -8,8 +8,6 @@ The runs of a cover come first, and random runs follow. A mismatch is shrunk to 
       2  release(c1)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -15,8 +15,6 @@ An adapter that can check guards is tested in each state of a run on what the mo
 path is covered by merely visiting a state that has it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import chain, zip_longest

@@ -10,8 +10,6 @@ For each walk, `Comparison.run` does this, and returns the first difference as a
     ...
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence

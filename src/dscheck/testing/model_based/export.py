@@ -4,8 +4,6 @@ The files are `run-1.itf.json`, `run-2.itf.json` and so on. A conformance test p
 its random ones.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

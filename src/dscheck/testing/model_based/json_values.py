@@ -8,8 +8,6 @@
 A node or a member of an enum becomes its name. A record becomes an object, and a message also has `@type`.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections import deque

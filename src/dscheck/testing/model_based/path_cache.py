@@ -7,8 +7,6 @@ the cache keeps a decision tree of footprints for each instance. For `acquire(c1
                     +- c2     a disabled footprint
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 

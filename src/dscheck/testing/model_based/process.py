@@ -3,8 +3,6 @@
 Its standard error goes to a temporary file, so that the process never blocks on it and a report can quote it.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import signal

@@ -11,8 +11,6 @@ invalid reply raises `ProtocolError`, which is a mistake in the adapter. docs/re
 has the protocol.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections import deque

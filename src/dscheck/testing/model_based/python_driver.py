@@ -8,8 +8,6 @@
 Each run has a new adapter. Its arguments are plain Python data, with each node replaced by its name.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping

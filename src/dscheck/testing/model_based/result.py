@@ -1,7 +1,5 @@
 """The result of a conformance test, and its reports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any

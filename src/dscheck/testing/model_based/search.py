@@ -11,8 +11,6 @@ a method would read values that it has not read before. So each query shows a ne
 query is its witness.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from itertools import accumulate

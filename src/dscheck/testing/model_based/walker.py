@@ -7,8 +7,6 @@ walk = walker.extend(walk, calls[0])
 walker.decode_variables(walk.states[-1])       # {"holder": c1}
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass

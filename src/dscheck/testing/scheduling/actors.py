@@ -4,8 +4,6 @@
 ('client 1', 'thread 2')
 """
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from enum import IntEnum, auto
 from typing import Final, NamedTuple

@@ -9,8 +9,6 @@ The search must not run the code under test, which could have side effects. That
 `dict.items(x)` and not `x.items()`, and tests `type(x)` without `isinstance`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import suppress

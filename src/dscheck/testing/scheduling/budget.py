@@ -23,8 +23,6 @@ For a test with `seconds=10`, these limits apply:
     one run is stopped     after 1/3 of those 25
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from math import inf
 from time import process_time

@@ -14,8 +14,6 @@ On a Python that has not been tested, and in a function with an unknown opcode, 
 because even a familiar name may then have another meaning. Such an instruction may do anything.
 """
 
-from __future__ import annotations
-
 import dis
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto

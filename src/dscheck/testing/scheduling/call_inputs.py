@@ -11,8 +11,6 @@ So random values depend only on which call draws them. And a replay can be delay
 clock moves on to the time that the original call read at the same place, as on a slow machine.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict, deque
 from collections.abc import Iterable

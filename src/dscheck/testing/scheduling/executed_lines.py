@@ -7,8 +7,6 @@ If client 1 runs `self.items[key] = value` in line 13 of cache.py, the log gets:
 The line first reads the attribute `items`, and then changes the dict in it, which counts as a write.
 """
 
-from __future__ import annotations
-
 from types import FrameType
 from typing import NamedTuple
 

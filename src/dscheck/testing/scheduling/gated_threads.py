@@ -4,8 +4,6 @@ thread = GatedThread.acquire(job)    # blocked at its gate, which is a lock
 thread.gate.release()                # runs `job`
 """
 
-from __future__ import annotations
-
 import os
 from _thread import allocate_lock
 from collections.abc import Callable, Iterator

@@ -13,8 +13,6 @@ Python code (such as a property, `__hash__` or `__del__`), and the frame reaches
 module, whose operators might release the GIL. What is not known to be impossible counts as possible.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from types import FrameType, ModuleType, WrapperDescriptorType

@@ -4,8 +4,6 @@ Even `cls in (list, dict)` or `vars(value)` can run it, through a metaclass's `_
 `__getattribute__`. That code might raise, or change the state that is being examined.
 """
 
-from __future__ import annotations
-
 import sys
 from abc import ABCMeta
 from collections.abc import Callable, Container

@@ -19,8 +19,6 @@ the state, and the second finds it again. A `while` loop that computes uses up i
 nothing is due until the slice ends, so the rest of the slice, except its last line, becomes `free_lines`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Hashable
 from types import FrameType
 from typing import Final

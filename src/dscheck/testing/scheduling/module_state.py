@@ -18,8 +18,6 @@ Variables are read and written through the built-in types, as in `dict.values(va
 test runs meanwhile.
 """
 
-from __future__ import annotations
-
 import atexit
 import logging
 import sys

@@ -11,8 +11,6 @@ An outline comes from the instructions if `bytecode` knows them, and otherwise f
 nodes are matched with instructions by their positions. Without a source either, it has the defaults.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

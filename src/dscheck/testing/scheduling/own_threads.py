@@ -7,8 +7,6 @@ started, so that `join`, `is_alive`, `ident` and `current_thread` behave as usua
 A thread that the scheduler does not control still starts real threads through these replacements.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 from _thread import start_new_thread

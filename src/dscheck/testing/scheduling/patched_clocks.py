@@ -5,8 +5,6 @@ In a thread that dscheck schedules, `time.sleep(60)` takes no real time: other t
 functions.
 """
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import os

@@ -7,8 +7,6 @@ until it is free.
 Patching locks is enough, because conditions, semaphores, events and queues are built on them in Python.
 """
 
-from __future__ import annotations
-
 import _thread
 import sys
 from collections.abc import Callable

@@ -10,8 +10,6 @@ also goes into classes, closures, default arguments, containers and objects, and
 finds (see `bindings`). Everything is restored at the end of the test.
 """
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import logging

@@ -15,8 +15,6 @@ preemption. Deeper schedules are sampled with PCT (Burckhardt, Kothari, Musuvath
 randomized scheduler with probabilistic guarantees of finding bugs", 2010).
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

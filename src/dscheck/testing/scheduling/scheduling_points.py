@@ -13,8 +13,6 @@ An unknown instruction is always a scheduling point. It may write any name, so e
 When the first write to a name is seen, its reads become scheduling points, and the program is run again.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from contextlib import suppress

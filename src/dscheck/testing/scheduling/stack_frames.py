@@ -6,8 +6,6 @@ cache              Cache._evict             the line that it gives
 heapq              nsmallest                the innermost frame; the standard library is skipped
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

@@ -26,8 +26,6 @@ callbacks, and runs those that are ready by then. Time that has passed only beca
 early makes no timeout due, or a generous timeout would expire in any program that also has a long sleep.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import insort
 from collections import deque

@@ -13,8 +13,6 @@ virtual: when a sleeping thread is chosen, the clock jumps to the end of its sle
 no timer is set, the run is over, and each remaining thread is unwound by the exception `Abandoned`.
 """
 
-from __future__ import annotations
-
 import inspect
 import queue
 import sys

@@ -18,8 +18,6 @@ After `_JUMPS` jumps, the remaining calls count as blocked forever. A jump can m
 deadline, so a violation in such a run is confirmed by another run, whose limit is `HIGH_TIMER_LIMIT`.
 """
 
-from __future__ import annotations
-
 import time
 from math import ceil
 from typing import Final

@@ -9,8 +9,6 @@ run's failure, and raises `Abandoned` in the running thread to unwind it. For th
 a signal, which also ends a blocking system call.
 """
 
-from __future__ import annotations
-
 import ctypes
 import signal
 import sys

@@ -14,8 +14,6 @@ The check only has to handle small generated histories. It is independent of dsc
 because those are tested with these histories.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from typing import Any
 

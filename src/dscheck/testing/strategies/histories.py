@@ -8,8 +8,6 @@ the result is linearizable. There are two ways to add an anomaly:
 * The simulation executes one request wrongly, for example by acknowledging a write without applying it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

@@ -6,8 +6,6 @@ returns None, until a linearizability check fails. If none has that effect, anot
 instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 A request's argument follows from the kind of argument that the data type declares for the function.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import count, product

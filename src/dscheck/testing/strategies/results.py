@@ -12,8 +12,6 @@ states, or REFUSED. So candidates are guessed, and then tested with `step`. Ther
 * Parts of the state before and after the operation, such as the 1 in the queue above.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from typing import Any, Final, NamedTuple

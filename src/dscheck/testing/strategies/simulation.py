@@ -11,8 +11,6 @@ Every effect lies inside its operation's interval, so the history is linearizabl
 `Handling` that a correct system would not use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from copy import copy
 from typing import Any, Final, NamedTuple

@@ -7,8 +7,6 @@ The examples use the keys a and b, and generated transactions use others. So a h
 that was inserted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ The requests have conditions, ranges and transactions, such as `cas(key="a", val
 mention a version, and the results leave versions out.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from hypothesis import strategies as st

@@ -10,8 +10,6 @@ adds a `Doubt`, or an `Omission` with `may_hide_violation`, and either makes the
 `goal` is None if no behaviour fits the whole log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from pathlib import PurePath

@@ -12,8 +12,6 @@ it. Before a mismatch is reported, `find_unlogged_cause`, `may_need_other_order`
 for other explanations.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -8,8 +8,6 @@
     describe_undecided       commit.jsonl is undecided at line 4 of 4
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ The search keeps only the last state, and for each `Move` the old values of the 
     move 1        old: {term: 1}    gives the step "term: 1 => 2", and the start term = 1
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping

@@ -11,8 +11,6 @@
 the mismatch; otherwise the result is undecided.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

@@ -23,8 +23,6 @@ end, `find_relevant` applies these rules:
 The rules and their thresholds are heuristic. They can make a verdict undecided, but never violated.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence

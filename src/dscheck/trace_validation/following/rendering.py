@@ -4,8 +4,6 @@ renderer.format(votes, value)        "{s1, s2}"
 renderer.encode([(votes, value)])    an entry with {"#set": ["s1", "s2"]}
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain

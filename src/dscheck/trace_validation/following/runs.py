@@ -11,8 +11,6 @@ The combined verdict is the worst one. Counts are added up, and a step is "never
 it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -18,8 +18,6 @@ Here is the search with a beam of width 1, if line 1 has the successors A and B,
     4. B is the last alternative, so the stack stays empty. `_advance` discards the undo log (`forget`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

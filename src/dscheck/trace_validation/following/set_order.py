@@ -4,8 +4,6 @@ The implementation may have elected `next(iter(alive))` with another hash seed. 
 with other orders, the same one for all sets. If that gets further, the log is not refuted.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.checker.notation.source import format_line

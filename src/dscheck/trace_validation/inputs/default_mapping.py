@@ -15,8 +15,6 @@ record, such as the value of `after`, may also give the value of a Python `@prop
 docs/reference/readings.md describes the records for users.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields

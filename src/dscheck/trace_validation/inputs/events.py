@@ -10,8 +10,6 @@ The reader also reads the time stamps, and collects what the verdict needs to kn
 such as which nodes act in which file.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import traceback

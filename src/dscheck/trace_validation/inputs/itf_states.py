@@ -12,8 +12,6 @@ As in Quint, the *picks* of a state are here the arguments and choices of its st
 dscheck wrote it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

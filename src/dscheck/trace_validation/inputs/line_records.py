@@ -7,8 +7,6 @@ For the line `INFO enter {"client": "c1"}`, a mapping gets:
 ('INFO enter', ['client'])
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

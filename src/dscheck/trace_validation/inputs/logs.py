@@ -18,8 +18,6 @@
       _parse_other_lines    runs otherwise; its `guess` of the format is "logfmt" or "text"
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ Each step of the trace becomes a record that shows everything, as text:
 Its reading has that step, with the values that all variables and the messages in flight must have afterwards.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import partial

@@ -11,8 +11,6 @@ layout, the file begins with a header: a regular expression for one event, and o
 one that separates *executions*, which are independent runs.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import warnings

@@ -7,8 +7,6 @@
   concurrent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, takewhile
 from operator import itemgetter

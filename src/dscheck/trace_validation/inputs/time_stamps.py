@@ -10,8 +10,6 @@ The other functions detect time stamps whose order is unclear: they lack a date 
 its offset, or have different units.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -11,8 +11,6 @@ overlap. Whether UTC is a safe guess therefore depends on the time stamps that h
 Times that are too far apart for any zone to change their order are never unclear.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

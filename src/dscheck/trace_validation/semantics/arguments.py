@@ -10,8 +10,6 @@
 So for a finite type the argument is looked up among the type's members, and for any other it is converted.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import deque

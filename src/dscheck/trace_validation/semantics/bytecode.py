@@ -3,8 +3,6 @@
 It is read from the caller's bytecode if that is known, and otherwise from its source.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import sys

@@ -7,8 +7,6 @@ A step that is not fixed receives, loses or duplicates the message that is its l
 allows duplicates, a receipt may *repeat* a message that was delivered earlier.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, cast

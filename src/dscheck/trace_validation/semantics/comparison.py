@@ -5,8 +5,6 @@ after={"term": 2}            `matches_facts`: the node's `term` must be 2
 sends=[{"type": "Vote"}]     `match_sends`: the node must have an unshown `Vote`
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 

@@ -16,8 +16,6 @@ as it is. A list, set or dict has one cell, in a form that `decode` converts. A 
 key.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable

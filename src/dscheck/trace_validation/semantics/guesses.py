@@ -8,8 +8,6 @@ a bug, so each state counts those on the way to it, and the result reports them:
 'guesses: 1 argument guessed (key of put), 2 hidden steps inserted (expire)'
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import Final

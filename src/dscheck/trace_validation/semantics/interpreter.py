@@ -11,8 +11,6 @@ Each run that remains is a successor. What the log left open, here the node, is 
 reasons why the other runs fail go to the `Observer`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial

@@ -11,8 +11,6 @@ before any step.
 `memoize_derived_sets` saves more work: it caches the sets that a model's Python `@property` methods compute.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager

@@ -18,8 +18,6 @@ Equal lists that are split differently do not compare equal. That is sound: it o
 from being merged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from functools import cached_property, reduce
 from itertools import chain

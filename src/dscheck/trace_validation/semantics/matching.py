@@ -16,8 +16,6 @@ all entries of a dict, but may list only some of a table. A value also matches t
 for it.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

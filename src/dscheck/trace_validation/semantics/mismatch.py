@@ -11,8 +11,6 @@ A record may fail in many states and under several readings. The `Mismatch` with
 reported, because the attempt that got furthest is probably the intended one.
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 from collections.abc import Iterable, Mapping, Sequence

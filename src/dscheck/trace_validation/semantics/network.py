@@ -16,8 +16,6 @@ The pattern of a received message is looked up in a hash index, because a long l
 behind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from decimal import Decimal

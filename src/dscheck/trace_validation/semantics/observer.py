@@ -9,8 +9,6 @@ Collecting that is slow, so it is normally off. Once the search is stuck at an e
 With several logs, it also collects the `Dependencies` of each event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

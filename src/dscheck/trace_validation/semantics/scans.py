@@ -4,8 +4,6 @@ An example is the invariant `all(n >= 0 for n in self.stock.values())`, if each 
 progress line and the result then say: "no_debt reads all of stock (5,000 entries) each time".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -12,8 +12,6 @@ The lists depend on the behaviour, so they are cells of the state. A message bel
 the actor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

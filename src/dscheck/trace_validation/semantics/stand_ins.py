@@ -4,8 +4,6 @@ Those are the runs that raise, and a sample of the others. A run on real objects
 grow along a log. So the sample has only early runs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

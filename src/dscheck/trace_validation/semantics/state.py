@@ -17,8 +17,6 @@ return, and `absorb` as it advances. `undo` restores the base of that point, so 
 search saved there are valid again. `forget` ends this, when no return is needed any more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -8,8 +8,6 @@ notes the others in `run.untried`. With two calls of two options each:
     (1,)           (1, 0)           (1, 1)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast

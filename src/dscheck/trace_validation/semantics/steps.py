@@ -11,8 +11,6 @@ A real system does not keep to a model's limits on the search. So `@bound` does 
 fault may happen any number of times.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields

@@ -3,8 +3,6 @@
 Their labels become part of a `Precision`, which checkpoints store. So keep them, and their order.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from functools import cached_property

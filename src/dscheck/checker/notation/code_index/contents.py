@@ -5,8 +5,6 @@
 ['len']
 """
 
-from __future__ import annotations
-
 import gc
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator

@@ -9,8 +9,6 @@ Links have no direction, since a statement can change an object through any of i
 is a channel of all its statements, since a call runs them all.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping

@@ -6,8 +6,6 @@
 [1, 0, 0]
 """
 
-from __future__ import annotations
-
 import ast
 from typing import Final
 

@@ -4,8 +4,6 @@ The index loads no module for these, since the function may never run. If a step
 the search starts again with that module in `Precision.imports`, before any of its code has run.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@
 [True, True, False]
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Collection

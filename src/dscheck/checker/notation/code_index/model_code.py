@@ -9,8 +9,6 @@ The references are followed in three stages, and an object belongs to the first 
                    numbers, for example.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the code that might notice that it gets a proxy, and the variables that can reach such code."""
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from collections.abc import Sequence

@@ -8,8 +8,6 @@ Names are not resolved: any name in a function may be a global, or a member of a
 code passes a module on or stores it, as in `getattr(wire, name)`, it refers to all of the module's members.
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import sys

@@ -8,8 +8,6 @@ and returns True only if the access commutes with every step of the other proces
 enables none of them. It may assume that no node crashes any more, and must read no variable.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:

@@ -7,8 +7,6 @@ What an expression has evaluated before a `yield` is kept in temporary variables
                                       second block:  t2 = SENT; and the expression becomes t1 + t2
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -12,8 +12,6 @@ calls without a reply, see one_way.py.
 Arguments and results are copied, as they are on a network.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Generator

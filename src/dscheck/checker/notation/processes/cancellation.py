@@ -12,8 +12,6 @@ their requests are in flight at once, and a search that reaches this limit lists
 A model gets the handler of these messages only once a search has seen a cancellation; see precision.py.
 """
 
-from __future__ import annotations
-
 from itertools import count
 from typing import TYPE_CHECKING, Final
 

@@ -12,8 +12,6 @@ The source does not show whether a callee keeps a lambda. So a lambda is marked,
 would hold it. A remote call gets a copy of its arguments, and so may keep one.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping

@@ -4,8 +4,6 @@ Only a statement with a `yield` is taken apart. Any other stays as it is, except
 and `return` that leave it. As in CPython, the code of a `finally` is repeated for each way of reaching it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

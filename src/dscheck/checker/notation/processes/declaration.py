@@ -1,7 +1,5 @@
 """The public part: `process` marks a method, and `at` tests where an instance is."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection, Generator, Mapping
 from types import MethodType

@@ -10,8 +10,6 @@ Any other wait may be a mistake, also one for a lock or an event at the top of s
 only one state, so it decides deadlocks. For stuck processes, search/lint/idleness.py also uses the graph.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache

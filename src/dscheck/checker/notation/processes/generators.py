@@ -6,8 +6,6 @@ A real generator that has not started is only a function with its arguments, so 
 The compiler (rules/compiler/) translates the functions of this file like a model's.
 """
 
-from __future__ import annotations
-
 import gc
 import inspect
 import itertools

@@ -11,8 +11,6 @@ no case for it:
 The compiler (rules/compiler/) translates the functions of this file like a model's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """The handler that runs a request whose caller no longer waits for it, or never has."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 

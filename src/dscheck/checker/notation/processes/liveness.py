@@ -3,8 +3,6 @@
 A frame has only these, so states that differ in the others are one. It is safe to find too many.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple

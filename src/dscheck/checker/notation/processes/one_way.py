@@ -14,8 +14,6 @@ So that an endless loop has finitely many states, free numbers are reused, and a
 has `max_late_requests` on their way to the node. A search that reaches this limit lists it as an assumption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from itertools import count
 from typing import TYPE_CHECKING, Any, Concatenate, Final

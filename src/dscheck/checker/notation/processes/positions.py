@@ -8,8 +8,6 @@ The text has the position, the next line, and the locals:
     done
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass

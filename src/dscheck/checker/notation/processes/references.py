@@ -6,8 +6,6 @@ If the frame held that object, states would have to record sharing, and each ste
 The name stands for the object as long as no step assigns the variable, which `Variable.set` checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from operator import is_

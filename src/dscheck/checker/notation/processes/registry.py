@@ -1,7 +1,5 @@
 """The processes of one model, with their variables and what searches have seen of them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

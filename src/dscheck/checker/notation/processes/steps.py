@@ -9,8 +9,6 @@ Besides the action that resumes it, a process may have further steps:
         reply = yield Reply
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace

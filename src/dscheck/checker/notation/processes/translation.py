@@ -13,8 +13,6 @@ A process gets its arguments with each call, and starts with the frame `(0,)`. A
 for its first parameter, which `super()` needs to have, and starts with its arguments in the frame.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

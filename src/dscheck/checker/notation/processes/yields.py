@@ -3,8 +3,6 @@
 If some `yield` has a computed value, every string and class that their code names counts.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator

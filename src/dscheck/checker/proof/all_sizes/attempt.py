@@ -1,7 +1,5 @@
 """One attempt at a proof, for one set of free parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from itertools import cycle

@@ -5,8 +5,6 @@ excludes the smallest values of a parameter, its range starts later. Any other s
 which the first line of the report must have.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.proof.all_sizes.logic.smtlib import Script

@@ -1,7 +1,5 @@
 """Turns the outcome of an attempt into text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """`Inference`: the outcome of a proof with inferred lemmas. This module is quick to import."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,7 +1,5 @@
 """Chooses the free parameters of each attempt, and shares the work among the attempts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

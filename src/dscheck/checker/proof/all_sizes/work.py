@@ -1,7 +1,5 @@
 """The limit of a proof's work. It needs no clock, so a proof ends in the same way on every machine."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 

@@ -5,8 +5,6 @@ are the first guess at each variable's range. And if it has visited the first st
 induction, that is a real counterexample.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -13,8 +13,6 @@ If they keep growing, as for an unbounded counter, the proof can still find a co
 succeed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -13,8 +13,6 @@ Take the invariant `x != 3`, and a step that adds 2 to x, modulo 4. From 0, only
 Z3 gets a blind update as a table from old to new values.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

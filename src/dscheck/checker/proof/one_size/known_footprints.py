@@ -9,8 +9,6 @@ A run reads that `done` is False, and writes True. The same happens in every sta
 False`. The cubes of one instance are disjoint, and are kept in a decision tree whose leaves are `Case`s.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

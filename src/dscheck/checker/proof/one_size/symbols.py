@@ -14,8 +14,6 @@ reaches Z3:
     False
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import combinations, pairwise
 from typing import Any, Final, Protocol

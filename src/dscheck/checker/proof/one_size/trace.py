@@ -7,8 +7,6 @@
 The state after the failing step is not stored, and is computed here.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -9,8 +9,6 @@ That excludes many unreachable states, so more invariants can be proved. Each co
 and each step takes exactly one `Rule`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

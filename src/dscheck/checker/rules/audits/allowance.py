@@ -15,8 +15,6 @@ It limits only samples: an audit gets more once the source or a run shows a use 
 a counterexample are always audited in full.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import TYPE_CHECKING, Final
 

@@ -10,8 +10,6 @@ The run that creates such an object may change it before any snapshot is taken. 
 again, without its cache, and that result shows the first contents.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial

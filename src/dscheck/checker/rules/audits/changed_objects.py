@@ -8,8 +8,6 @@ The search reuses runs, and so gives the object other contents than a run of Pyt
 show that such a read is harmless. Names are not resolved: `calls` stands for every attribute of that name.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final

@@ -7,8 +7,6 @@ next one, so `next(iter(s))` has a branch for each member, and only a whole loop
 keeps its order within a step. No state records it, so each step chooses again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final

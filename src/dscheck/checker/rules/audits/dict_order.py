@@ -10,8 +10,6 @@ returns an `Answer`. If the model depends on an order, the search starts again w
 A dict that no stage decides is a doubt if a line or a run shows a use of its order, and otherwise a row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from itertools import pairwise
 from math import inf

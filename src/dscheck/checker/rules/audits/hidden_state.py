@@ -15,8 +15,6 @@ If the search has changed an object outside the state, like `calls`, that may be
 audit then repeats a larger sample, also with the object's earlier contents.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import islice, product, zip_longest
 from math import ceil

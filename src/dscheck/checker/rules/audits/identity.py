@@ -11,8 +11,6 @@ outcomes differ, identity_search.py finds out whether the search has differed fr
 If the source shows an `is` that may get two records, all runs of its method are repeated.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from functools import cache

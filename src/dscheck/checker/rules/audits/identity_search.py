@@ -10,8 +10,6 @@ run, and the outcomes must agree.
 Only the identity of records, tuples and frozensets is followed. These are called the *parts* of a value.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

@@ -13,8 +13,6 @@ spreads from the model's methods to the helpers and installed packages that they
 identity: only its `__code__` is replaced, until the audit ends. One without source stays as it is.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress

@@ -3,8 +3,6 @@
 A *probe* is a run on dicts that report such a use. It stores nothing, so it is cheaper than a tracked run.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.key_order import Variation, current_variation

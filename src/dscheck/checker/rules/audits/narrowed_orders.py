@@ -9,8 +9,6 @@ every state that the footprint serves.
 Two filters get independent orders, which include those of Python. So a difference proves nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from itertools import product
 from math import prod

@@ -4,8 +4,6 @@ A search stores one object for all equal values of a place. To test a method tha
 identity runs it with other objects, and compares the outcomes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import TYPE_CHECKING, Any
 

@@ -7,8 +7,6 @@
 The audits need not repeat such a function. An expression that no rule covers may be anything.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections import ChainMap, defaultdict

@@ -17,8 +17,6 @@ needs its own. `count += 1` on a global is detected by the watch of that name. `
 nothing, and is detected by the watch of the list.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Iterable, Iterator

@@ -9,8 +9,6 @@ The order of such a loop still shows if its body has an effect, or if `any` or `
 that raises an exception. A step can have effects on variables, and a property only on its locals.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections import Counter

@@ -8,8 +8,6 @@ If no outcome differs, and no run was left out, the search has given Python's re
 of Python has the outcome of one of these.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator
 from itertools import chain, starmap, takewhile

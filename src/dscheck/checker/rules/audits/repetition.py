@@ -8,8 +8,6 @@ An audit uses it like this:
             varied = repeater.evaluate(subject)
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain, zip_longest

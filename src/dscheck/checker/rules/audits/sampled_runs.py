@@ -4,8 +4,6 @@ A small search keeps all its runs, so an audit of them can be complete. A larger
 part for each method, and another for all direct runs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterator, Sequence
 from math import inf

@@ -8,8 +8,6 @@ audit cannot select the order in which it gets the members, so a run in which it
 [(False, False), (True, False), (True, True)]
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections import UserList, deque

@@ -1,7 +1,5 @@
 """What is known of the order of sets in one system, and what that means for its verdict."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field

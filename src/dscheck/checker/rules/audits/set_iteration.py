@@ -11,8 +11,6 @@ An order belongs to a set, and not to a site: Python iterates twice over an unch
 as `zip(s, s)` needs. Equal sets may differ in order, so the sets of a run are numbered by their first use.
 """
 
-from __future__ import annotations
-
 import itertools
 import operator
 from collections import deque

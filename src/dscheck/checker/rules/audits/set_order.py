@@ -16,8 +16,6 @@ A step that depends on an order is searched again with that order as a choice (c
 that does so is a doubt, and so is a suspect whose test reaches a limit.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress

@@ -7,8 +7,6 @@ set and a loop that may get it (operands.py), or something that it cannot examin
 `votes` stands for every attribute of that name, in the model and in all nodes.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterable

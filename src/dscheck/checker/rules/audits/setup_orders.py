@@ -1,7 +1,5 @@
 """Finds the lines at which `setup` depends on the order of a set, as in `self.leader = candidates.pop()`."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Final
 

@@ -7,8 +7,6 @@ A state records which containers are one object only if its precision says so (n
 method may depend on that and on the order of keys at once, so repeated_orders.py varies both in one run.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import TYPE_CHECKING
 

@@ -15,8 +15,6 @@ False
 A shallow copy is enough, because reachable.py watches each nested object separately.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress

@@ -7,8 +7,6 @@ The audit repeats the runs of a counterexample, and a sample of the others, on r
 is also tried in the states in which the search has run other methods.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial

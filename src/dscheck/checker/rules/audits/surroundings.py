@@ -17,8 +17,6 @@ is tested in all runs, and any other object is a doubt (changed_objects.py). The
                           outcome differs; afterwards LOG has its final contents again
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sized

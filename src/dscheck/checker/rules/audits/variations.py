@@ -8,8 +8,6 @@ to those others only if each varied run reads no more, and has the same effects.
 So the slot of `busy` is loose: the comparison depends on its value, which the search has not observed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Hashable, Iterator
 from math import inf, prod
 from typing import Final

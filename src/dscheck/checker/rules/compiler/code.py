@@ -1,7 +1,5 @@
 """The syntax that the engine interprets, and the prover translates."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum

@@ -4,8 +4,6 @@ The engine caches the result of a callout by its arguments. So the function must
 its result must depend on neither the identity of an argument nor the order of a set.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import itertools

@@ -9,8 +9,6 @@ notice it. And a lookup at the start of the block is tested in advance, so that 
         table[key] = 1                 table[key] += 1
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

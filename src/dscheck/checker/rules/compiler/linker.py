@@ -9,8 +9,6 @@ For `require(self.has_quorum(s))` in the action `lead(s1)`, it calls:
 A callback raises NotCompiled if runs that get there must fall back. The engine keeps every answer.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableSequence, Sequence

@@ -5,8 +5,6 @@ operation `Unsupported`, so that only the runs that reach it fall back. Any exce
 `raise` is such a statement.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import contextlib

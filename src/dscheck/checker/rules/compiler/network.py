@@ -5,8 +5,6 @@ There is a cell for each class of messages and each node that has a handler for 
 all channels to a node are one cell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 

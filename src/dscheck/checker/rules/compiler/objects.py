@@ -4,8 +4,6 @@ An object is *composite* if the engine knows all that it can do: a built-in cont
 an instance of a dataclass or NamedTuple with the generated methods. Any other object is an atom.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import deque
 from collections.abc import Callable, Hashable, Sequence

@@ -3,8 +3,6 @@
 case Vote(term=t, granted=True)     isinstance(x, Vote) and x.granted is True; then t = x.term
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from typing import Final

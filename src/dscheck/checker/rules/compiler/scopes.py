@@ -4,8 +4,6 @@ A function's *frame* has the enclosing frame at position 0, and then its paramet
 A comprehension has no frame of its own: its variables get further positions in that of its function.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The items of a list variable, and the parts of a dict's entry, are packed one by
 tuple.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ Each substitute has the result of the original, or else raises, which leaves the
 of a generator expression is valid only until the run changes something, so it may be computed in advance.
 """
 
-from __future__ import annotations
-
 import functools
 import operator
 import sys

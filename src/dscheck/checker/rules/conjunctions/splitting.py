@@ -11,8 +11,6 @@ These nest. What a loop runs over, and what a call refers to, is found by a *tri
 point, and fails if it reads the state on the way.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from copy import copy

@@ -1,7 +1,5 @@
 """The instances that take the place of an invariant's. The compiler translates this file like a model's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

@@ -7,8 +7,6 @@ Where possible, the function is the model's own method, `source`. That is faster
     on_vote(s1) Vote() s2->s1     perform(run), which first takes the message from the network
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any

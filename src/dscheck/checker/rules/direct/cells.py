@@ -5,8 +5,6 @@ into writes of state slots (engine/bindings/src/direct/). It calls back for what
 value, a member of a set or dict, or an assigned object of another class.
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections.abc import Callable, Hashable, Mapping
 from functools import partial

@@ -10,8 +10,6 @@ Afterwards, `take_writes` and `encode_messages` return the changes to the state 
 runs of an executor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import repeat
 from typing import TYPE_CHECKING, Any

@@ -11,8 +11,6 @@ the dispatcher calls the method, and handles its variables and choices. It calls
 If the method or a callback raises, the dispatcher calls `decline` instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final

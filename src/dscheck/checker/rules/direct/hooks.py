@@ -5,8 +5,6 @@ tracked run is a new object for each call, which shows both. But all direct runs
 testing wraps each step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any

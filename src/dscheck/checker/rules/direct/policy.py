@@ -13,8 +13,6 @@ state, whether a footprint or a run answers it. The constants are tuning values:
 results.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field

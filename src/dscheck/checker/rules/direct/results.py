@@ -4,8 +4,6 @@ The dispatcher itself handles the writes to cells, and a predicate that has only
 handles the rest: messages, counters and client operations, other results, and refinement mappings.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, cast
 
 from dscheck.checker.rules.direct.cells import Unsupported

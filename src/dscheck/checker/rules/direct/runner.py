@@ -10,8 +10,6 @@ The results of some queries are kept. After the search, `audit` repeats these, t
 on something outside the state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from math import inf

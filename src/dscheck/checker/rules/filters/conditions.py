@@ -20,8 +20,6 @@ strings other than by equality. For the same reason a string literal is an opera
 too.
 """
 
-from __future__ import annotations
-
 import ast
 import operator
 from collections.abc import Callable, Hashable, Sequence

@@ -10,8 +10,6 @@ With a value for each operand, a loop's `Condition` becomes a `Filter`. The body
 operands, so they are read again before each element.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Hashable, Iterator
 from operator import is_
 from types import CodeType, FrameType

@@ -15,8 +15,6 @@ The test must not run code of the model either, such as an `__eq__`. So it is ev
 (True, False, False)
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from abc import ABCMeta

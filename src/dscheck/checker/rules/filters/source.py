@@ -16,8 +16,6 @@ returns an empty list of tests, which rejects nothing, if skipping is not safe.
 The text is trusted only if it compiles to the code that is running.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterable

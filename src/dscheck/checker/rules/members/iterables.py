@@ -1,7 +1,5 @@
 """What narrowed code calls. Each function acts like the original code where it cannot choose a member."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterable, Iterator, Set
 from types import FrameType

@@ -9,8 +9,6 @@
 Each of these forms distributes over the members, provided that the whole expression is pure.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from types import FunctionType, MethodType

@@ -1,7 +1,5 @@
 """Narrows the argument of each `choose` in an action, and in the helpers that it calls."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from dataclasses import replace

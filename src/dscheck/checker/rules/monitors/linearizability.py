@@ -15,8 +15,6 @@ the configurations (engine/model/src/monitor/). This class translates events to 
 to text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from functools import partial
 

@@ -13,8 +13,6 @@ numbers. For a register that starts as nil, a monitor of linearizability goes th
     c2 gets nil              no order explains the events  False
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -8,8 +8,6 @@ This gives two `MonitoredProperty` objects. The first covers the events with ``o
 each of its events, and the search calls `evaluate` like an invariant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any

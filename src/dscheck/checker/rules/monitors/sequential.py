@@ -21,8 +21,6 @@ An event changes a client's history:
     otherwise    completes the pending operation with its result
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import Final, NamedTuple

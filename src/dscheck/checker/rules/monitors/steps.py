@@ -17,8 +17,6 @@ next state. When the operation completes, the engine calls `matches_prophecy`, a
 whose prophecy was wrong. If the result is known when the operation takes effect, it calls `next_states`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import Any, NamedTuple
 

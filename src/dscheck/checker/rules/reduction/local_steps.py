@@ -13,8 +13,6 @@ Each instance of a process gets a further tree. Its footprints are those of the 
 first access that is not private. docs/design/model-checker.md#local-steps has the argument for soundness.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

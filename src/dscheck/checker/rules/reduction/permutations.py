@@ -14,8 +14,6 @@ updated whenever methods of the model have run.
 `NotPermutable` is raised if the model turns out not to be symmetric in these atoms.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from contextlib import suppress

@@ -26,8 +26,6 @@ hidden, and the engine's key has the whole state. `_complete_keys` turns that in
 pair of the array above and the views of the messages.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import Counter
 from collections.abc import Hashable, Sequence

@@ -10,8 +10,6 @@ This module only computes images, and raises `NotPermutable` if one does not exi
 the model is symmetric: the engine checks that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from dataclasses import fields, is_dataclass
 from enum import Enum

@@ -7,8 +7,6 @@ This run has the path ``[(4, 0), (-3, 1)]``. Its leaf stands for the write s1.te
 applies in every state in which observation 4 gives 0. The next run has the picks ``[2]``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:

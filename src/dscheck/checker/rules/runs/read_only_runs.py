@@ -10,8 +10,6 @@ It reads the concrete model, `self`, and assigns the abstract one, `spec`. A `Re
 access to the run of the model that owns the variable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from types import FrameType
 from typing import TYPE_CHECKING, Any

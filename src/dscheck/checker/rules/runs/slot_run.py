@@ -11,8 +11,6 @@ what the run does not know yet is observed:
     len(s.log)       observes only a view of the old value: its length after appending 1
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any

@@ -19,8 +19,6 @@ the tree that continues there.
 A plain `StepRun` has both states. It is used outside the engine, as to explain a counterexample.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy

@@ -12,8 +12,6 @@ outcome in every state that gives the same results:
 `SlotRun` handles the variables. This subclass adds choices, messages and client operations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain
 from types import FrameType

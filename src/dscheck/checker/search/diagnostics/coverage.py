@@ -3,8 +3,6 @@
 Every result has the counts of actions and the goals. `measure_coverage` adds the rest for `--coverage`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any, Protocol

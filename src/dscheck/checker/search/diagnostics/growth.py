@@ -8,8 +8,6 @@ If it has reached 20 at the end, it has kept that rate, and is reported. If it h
 The *size* of a value is the largest number or length in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence, Sized
 from dataclasses import fields, is_dataclass
 from enum import Flag

@@ -1,7 +1,5 @@
 """Text for the costs of a search's methods and phases: in the progress line, the summary, and tables."""
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Iterator, Mapping, Sequence
 from copy import copy

@@ -4,8 +4,6 @@ A property is vacuous if it reads no variable, if its parameter ranges over an e
 @leads_to whose trigger never holds. The evidence comes from the search's footprints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

@@ -3,8 +3,6 @@
 The report would name faults that the search has never tried.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 

@@ -8,8 +8,6 @@ A loop with a pause keeps only a copy of the generator's frame, and drops that. 
 as they run (notation/processes/coroutines/finalizers.py).
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from inspect import isgeneratorfunction

@@ -11,8 +11,6 @@ for a doubt. One of these must apply:
 The `subject` of a comparison is the operand whose possible values are examined, as `role` above.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from contextlib import suppress

@@ -14,8 +14,6 @@ The functions that take annotations apart return `Any` for whatever is unknown. 
 which helps to resolve names.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import fields, is_dataclass

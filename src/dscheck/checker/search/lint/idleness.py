@@ -9,8 +9,6 @@ A *round* is one pass through a loop of a process, which is a cycle of its locat
   a worker may also put a job back into its queue.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator
 from functools import cache, partial

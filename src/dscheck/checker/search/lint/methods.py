@@ -10,8 +10,6 @@ gives the value of `Role.CANDIDATE`. Types come from annotations, and from a few
 as `self.all(Server)`. `Any` stands for an unknown type, and `UNKNOWN` for an unknown value.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterator

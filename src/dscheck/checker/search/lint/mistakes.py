@@ -4,8 +4,6 @@ One mistake is an error instead. After `self.saved = copy(node)`, the state hold
 snapshot, so `self.saved.term` would change with the node. `reject_reads_of_stored_copies` finds such reads.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Positions that `at` tests, but that no process reaches. A property may hold for that reason alone."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 

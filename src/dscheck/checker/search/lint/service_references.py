@@ -9,8 +9,6 @@ attribute in which `setup` has stored a service, or an expression whose class is
 all services in it, and a consumer for its log. What a service returns stands for none.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, get_args

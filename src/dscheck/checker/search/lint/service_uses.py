@@ -11,8 +11,6 @@ process does instead, and may define a method that reviews the calls in the mode
     def _review_call(self, method: str, keywords: Collection[str], usage: Usage) -> Remark | None
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Container, Iterator, Sequence
 from inspect import unwrap

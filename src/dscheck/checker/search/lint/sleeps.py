@@ -4,8 +4,6 @@ The search records the lines at which a process has slept (notation/randomness.p
 by definition, so a sleep there hides nothing.
 """
 
-from __future__ import annotations
-
 import ast
 import time
 from collections.abc import Iterator, Sequence

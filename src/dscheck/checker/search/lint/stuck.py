@@ -15,8 +15,6 @@ runs all end. Otherwise the state graph is needed, since the process may be idle
     the graph is needed, and too large                            a doubt
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple

@@ -7,8 +7,6 @@
 A *target* is a value, or the definition of an inner function. A class also stands for its instances.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import deque

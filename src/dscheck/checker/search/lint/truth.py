@@ -8,8 +8,6 @@
 expression. So `check_conditions` looks for it in the source.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from enum import Enum

@@ -5,8 +5,6 @@ replaced, because the warning itself depends on the user's filters, and does not
 Python without it, only the check of the source in `unstarted.py` remains.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 import warnings

@@ -7,8 +7,6 @@ A search sees those that an `async def` drops, and the coroutines that other fun
 report an unused generator, and `prove` and compiled steps run no Python, so the source is read too.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -9,8 +9,6 @@ def timeout(self): ...       @action is missing
 def may_vot(self): ...       in a subclass, instead of the override `may_vote`
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator, Sequence
 from inspect import iscoroutinefunction, isfunction, isgeneratorfunction

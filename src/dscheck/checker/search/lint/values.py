@@ -8,8 +8,6 @@ Each state slot has a list of its distinct values, so each value is tested only 
 are read only if a value fails, to find the first step that produces it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from inspect import getattr_static

@@ -1,7 +1,5 @@
 """Export of a state graph to Graphviz."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

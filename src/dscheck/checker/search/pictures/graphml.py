@@ -1,7 +1,5 @@
 """Export of a state graph to GraphML (Brandes et al. 2002), which Gephi, yEd and others read."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

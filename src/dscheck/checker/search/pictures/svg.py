@@ -3,8 +3,6 @@
 Lengths are in pixels, and y grows downwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from math import hypot

@@ -6,8 +6,6 @@ its states, and a shortest trace. A search with a checkpoint does not start agai
 what it has stored.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.bytecode import list_bound_names, may_have_string

@@ -8,8 +8,6 @@ The test can only refute; the reduced search verifies the guesses that pass. It 
 new value, so it leaves the search as it was.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.rules.reduction.transposition import Atom, Transposition

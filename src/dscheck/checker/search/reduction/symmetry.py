@@ -16,8 +16,6 @@ Each attempt of the search uses the current `classes`, and runs inside `fall_bac
 to `accept_or_refine`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ If s1 starts as the leader, and s2 and s3 as followers, the only class is [s2, s
 the initial states to themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from functools import cache
 from itertools import starmap

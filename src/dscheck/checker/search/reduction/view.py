@@ -10,8 +10,6 @@ their steps lead to the same views. The cycle can then be taken again from where
 tests that assumption, but cannot prove it, so the result says that the violation is "under its view".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

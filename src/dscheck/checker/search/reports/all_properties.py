@@ -7,8 +7,6 @@ Queue violates fits_the_buffer and fits_the_disk
   is_never_negative  holds     in all its 6 states
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ doubt after a finished search. After one that a limit has cut short it is only a
 undecided anyway, and a longer search may enable the action.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

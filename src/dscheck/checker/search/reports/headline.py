@@ -5,8 +5,6 @@ Likes violates every_like_counts, after 4 steps
 Raft is undecided: no violation in 1,000 states, then the state limit was reached
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import LIVENESS

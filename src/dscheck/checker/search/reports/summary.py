@@ -7,8 +7,6 @@ reached   all_commit after 10 steps, all_abort after 3 steps
 cost      0.6 s
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from shlex import quote

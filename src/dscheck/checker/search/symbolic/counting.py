@@ -1,7 +1,5 @@
 """Count the states and transitions of a finished symbolic search for its report, as far as time allows."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Aborted

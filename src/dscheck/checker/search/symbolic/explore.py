@@ -5,8 +5,6 @@
   gives no paths. So if it finds a violation, a breadth-first search follows, to find the counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING

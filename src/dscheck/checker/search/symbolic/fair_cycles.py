@@ -3,8 +3,6 @@
 A path has length 1 if its start is already in the target, and is empty if there is no path.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from dscheck.checker.rules.instances import UNFAIR, WEAK

@@ -4,8 +4,6 @@ Each level is one decision diagram, and is checked as a whole: first its states,
 The levels are kept, so that `paths.trace_back` can find a way from the start to a violation.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Aborted

@@ -7,8 +7,6 @@ Only expanded states are used. A behaviour that leaves them, at a depth limit or
 counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial

@@ -11,8 +11,6 @@ does a slot that occurs in many. So the slots of one node, or of a message and i
 The formula is a heuristic. `benchmarks/symbolic` compares it with others, including the FORCE algorithm.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import combinations

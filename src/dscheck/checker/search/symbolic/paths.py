@@ -4,8 +4,6 @@ A symbolic search knows only the set of states at each depth, and not how each w
 backwards: from the last state to any predecessor in the layer before it, and so on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -20,8 +20,6 @@ A pair is one list, in which the value of each state slot before the step is fol
 pair is a violation only once Python has run all steps from its first state.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from dscheck.checker.rules.instances import STEPS

@@ -1,7 +1,5 @@
 """The report of a symbolic search, in the same form as the engine's report of an explicit one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

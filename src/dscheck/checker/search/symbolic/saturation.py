@@ -7,8 +7,6 @@ The search proceeds in rounds: saturate with the known rules, run Python on the 
 repeat. It ends when the set is closed under the rules, and has no gap.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Aborted

@@ -8,8 +8,6 @@ the table of a blind update (`diagrams.missing`).
 result. So with `_FALSE`, it returns those that violate at least one of the predicates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 

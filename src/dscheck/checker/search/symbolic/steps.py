@@ -9,8 +9,6 @@ evaluated on their successors, and is false where the term is less than 2. In ge
 targets are narrowed in turn, by each result of each tree, until a result is false.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

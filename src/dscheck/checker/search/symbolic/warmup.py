@@ -4,8 +4,6 @@ A symbolic search can learn missing rules too, but must then repeat operations o
 Single states are much cheaper. The walks come in batches, and end once they learn next to nothing.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Search

@@ -6,8 +6,6 @@ property is checked again with that fairness. The state graph does not depend on
 The graph must be complete. Within a depth or a @bound, fairness may only make all runs exceed that limit.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final

@@ -21,8 +21,6 @@ The `until` subformulas are the eventualities. Propositions, eventualities and s
 numbered separately, and a set of any of them is a bit mask.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 

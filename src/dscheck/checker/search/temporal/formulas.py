@@ -14,8 +14,6 @@ A bad prefix, such as a path to `~p` for `always(p)`, can be found before the se
 of `violations` that accepts every continuation.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ within the bound, and so none is found. A property is therefore undecided unless
 could have shown a violation; see `BoundEvidence`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace

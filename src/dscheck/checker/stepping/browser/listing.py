@@ -7,8 +7,6 @@ t1    24  me.wants = True
 It has the method of every process, and the helpers in which an instance is paused.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 from collections import Counter

@@ -11,8 +11,6 @@ Connections have threads of their own, since a browser opens some without using 
 the thread that calls `serve`: only the main thread can be stopped by Ctrl-C or by a time limit.
 """
 
-from __future__ import annotations
-
 import json
 import traceback
 from base64 import b64encode

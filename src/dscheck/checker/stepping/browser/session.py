@@ -5,8 +5,6 @@ names that are looked up in the model; none is evaluated. The reply is the new v
 `version`, so that a command that refers to an earlier view, as of another tab, takes no wrong step.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager

@@ -4,8 +4,6 @@ Explanations quote the source, which must therefore stay that of the model in us
 syntax error. So the lines are pinned in `linecache`, and replaced only if the new model is accepted.
 """
 
-from __future__ import annotations
-
 import linecache
 import sys
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ Explanations are slow to compute, so the view has only those of the sections tha
 sections that the user has opened or closed, as in {"disabled s1": true, "property safe": false}.
 """
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

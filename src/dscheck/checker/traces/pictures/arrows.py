@@ -4,8 +4,6 @@ A trace says only which messages each step has added to the network, or taken fr
 a->b` and step 3 receives it, `find_arrows` gives one `Arrow` from 1 to 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum

@@ -4,8 +4,6 @@ Each step is a box, in a cluster for its node or its process. Grey lines join th
 arrows lead from the step that sends a message to the one that receives it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

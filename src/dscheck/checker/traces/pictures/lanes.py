@@ -6,8 +6,6 @@ A node whose processes have lanes keeps one of its own only if it needs it, as f
 Its crash and its restart belong to all its lanes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 

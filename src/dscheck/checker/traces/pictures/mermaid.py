@@ -11,8 +11,6 @@ A step without a node is a note across all lanes, and so is the finding. The lan
 in a `box`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 

@@ -4,8 +4,6 @@ The caller adds the result of `render_evidence` to its `Report`, which `render_t
 page. The inspector, page.js, shows the state after the step that the user selects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from html import escape
 from itertools import batched, groupby, zip_longest

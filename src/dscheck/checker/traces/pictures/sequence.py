@@ -14,8 +14,6 @@ A call is an arrow to a second box, on the callee's lane. A local step has an em
 Lengths are in pixels. A `role` is the CSS class that gives a line of text its colour.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final

@@ -6,8 +6,6 @@ transaction read B's write although A's write of that key was visible to it, A c
 each choice of writers.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

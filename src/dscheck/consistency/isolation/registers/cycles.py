@@ -10,8 +10,6 @@ If ann wrote first (a ww edge from ann to bob), then bob read a value that ann o
 ann). The opposite order gives the opposite cycle. For a strong level, the proof is a list of such `Case`s.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

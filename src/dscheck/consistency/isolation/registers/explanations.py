@@ -7,8 +7,6 @@ For example, `Link(1, 2, "wr", 0)` becomes:
 Sets and scans were reduced to registers for the engine, and are described here as they were recorded.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -7,8 +7,6 @@ The isolation checks work on these facts, and need no values. While the engine e
 reads that no committed write explains. This module turns those findings into anomalies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple

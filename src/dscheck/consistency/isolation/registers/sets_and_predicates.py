@@ -23,8 +23,6 @@ In any other case the read is left out, which is a gap. For example, let y be wr
 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple

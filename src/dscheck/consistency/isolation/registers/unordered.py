@@ -16,8 +16,6 @@ The engine has two algorithms, both complete if they have enough time:
   others (polygraphs: Papadimitriou 1979; Cobra, OSDI 2020; PolySI, VLDB 2023; Viper, EuroSys 2023).
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Sequence

@@ -11,8 +11,6 @@ example, this queue violates OVERTAKEN, since 2 left it while the older 1 was st
 A put adds an element, a take removes one, and an observer is a take or a peek that returned it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from dscheck.common.formatting import shorten

@@ -14,8 +14,6 @@ linearization: the results must ascend, and it fills each gap between them with 
 subset sum, so what remains is left to the general search.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence

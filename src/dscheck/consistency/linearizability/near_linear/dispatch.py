@@ -1,7 +1,5 @@
 """Dispatch to the near-linear algorithm of a data type."""
 
-from __future__ import annotations
-
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import with_article
 from dscheck.consistency.linearizability import positions

@@ -8,8 +8,6 @@ history rows, which enqueue them before the history begins. These rows are appen
 and are left out of the results.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -14,8 +14,6 @@ A `send` appends its argument and returns the offset, and a `poll` returns [offs
 lets a consumer start at another position. A `commit` is accepted, but constrains nothing here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

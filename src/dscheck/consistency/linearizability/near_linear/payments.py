@@ -20,8 +20,6 @@ count as the increments of a counter. Unless `counters` finds an order of those 
 left to the general search.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Sequence

@@ -20,8 +20,6 @@ The engine cites a zone as two history rows: its first completion and its last i
 has no write, so a row past the end of the history stands for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from dscheck.consistency.linearizability.explanations import describe_failed_writes

@@ -13,8 +13,6 @@ The engine treats a lock as one element, which is present while the lock is held
 state that the operation met: PRESENT if it needed the element absent, and ABSENT if it needed it present.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

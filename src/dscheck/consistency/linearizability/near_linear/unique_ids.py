@@ -13,8 +13,6 @@ A sequence may have gaps. Its update, `next`, returns a number greater than all 
 Only successful operations with a result are compared, since the others cannot contradict anything.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple

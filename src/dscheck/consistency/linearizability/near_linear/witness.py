@@ -15,8 +15,6 @@ that remains is one of the recorded history too:
    order stays valid, since it may still include them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

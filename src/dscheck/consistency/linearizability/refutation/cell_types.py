@@ -1,7 +1,5 @@
 """The built-in types whose parts are cells. Each class restates what `step` does to a few of the parts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Any

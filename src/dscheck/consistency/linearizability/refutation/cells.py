@@ -13,8 +13,6 @@ call implies, and every condition on an unknown cell is met. So a translation is
 whose change it does not express.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from enum import IntEnum, auto
 from typing import Any, Final, NamedTuple

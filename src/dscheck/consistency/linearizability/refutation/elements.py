@@ -8,8 +8,6 @@ has it, and the subsequences of an empty one are empty. So the calls that found 
 anchors. A removal that timed out is kept too: it took one of these elements, or else it is not used.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cached_property

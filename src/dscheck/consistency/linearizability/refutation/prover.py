@@ -5,8 +5,6 @@ short windows before long ones, and few parts before many. The nth attempt gets 
 first one gets, and an attempt that runs out of work starts again later with more.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterator
 from dataclasses import dataclass, field

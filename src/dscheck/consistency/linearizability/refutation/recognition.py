@@ -14,8 +14,6 @@ linearizations. A string is one symbol, but a tuple is tried with every length t
 history. The built-in queues and stacks with `size` have no relaxation of their own, and are recognised too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ The base class changes no call. Its anchors are the blind writes, after which th
 past. That holds for any type. A user's declaration of them is tested in every state that the search has seen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cached_property
 from typing import NamedTuple

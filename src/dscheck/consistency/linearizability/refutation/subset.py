@@ -5,8 +5,6 @@ which no symbol stands. Apart from its arguments and variables, a function may u
 functions, and functions and methods that are themselves in the subset.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

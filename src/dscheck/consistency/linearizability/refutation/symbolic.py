@@ -9,8 +9,6 @@ exception from nearly all that could: comparisons, hashes, truth, formatting, ar
 rest is excluded by `subset.can_run`, which examines the source.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, NoReturn
 

@@ -14,8 +14,6 @@ it completed. Each step uses whichever keeps the bound valid, and allows for the
 `RateLimiter` can allow in this history. So this only adds linearizations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from enum import Enum, auto
 from fractions import Fraction

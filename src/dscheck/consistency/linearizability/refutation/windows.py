@@ -13,8 +13,6 @@ call that lies between the two, and otherwise only calls that overlap one of the
 a linearization of the window, and a window without one proves a violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -4,8 +4,6 @@ Only the window is searched again, since the whole history is too hard. So the w
 and no possible states, and it may have calls that a proof without the relaxation would not need.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

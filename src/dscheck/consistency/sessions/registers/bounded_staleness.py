@@ -18,8 +18,6 @@ lower bound exceeds what it allows, holds if the upper bound does not, and is ot
 level has both k and t, a single order must satisfy both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -23,8 +23,6 @@ below are for n accesses in k sessions.
 1988; causal memory: Ahamad, Neiger, Burns, Kohli, Hutto 1995.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

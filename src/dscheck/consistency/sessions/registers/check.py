@@ -5,8 +5,6 @@
 The cheapest algorithms run first, and all share one `PossibleWorlds`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -11,8 +11,6 @@ A read of one key is easy to satisfy, by the prefix that ends with the write tha
 that read several keys constrain the order. The engine searches for it, and this module explains the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -7,8 +7,6 @@ A level must not be reported to hold on such a history. There are three kinds:
     find_impossible_list          a read returns [1, 1], but 1 was appended once
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck import _engine

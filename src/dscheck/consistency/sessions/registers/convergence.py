@@ -22,8 +22,6 @@ Of the reads after the last write of a key, these must agree:
     no         no      the last one of each session            undecided
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

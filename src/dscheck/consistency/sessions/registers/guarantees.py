@@ -18,8 +18,6 @@ it. The engine finds the violations, and this module explains them.
 PDIS 1994; Viotti and Vukolic, ACM CSUR 49(1), 2016, section 3.2.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple

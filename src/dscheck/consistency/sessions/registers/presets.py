@@ -19,8 +19,6 @@ Writes-follow-reads puts 2 after 1, and read-your-writes puts 1 after 2. So afte
 `expand_preset` have been checked separately, `check_level` searches for one order of all writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

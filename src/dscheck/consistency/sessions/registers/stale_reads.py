@@ -12,8 +12,6 @@ The `measure` of staleness is "versions" (k) or "time" (t, in nanoseconds), and 
 on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

@@ -18,8 +18,6 @@ By `versions`, a read's lag is the number of newer writes that it missed. By `ti
 read its value was overwritten. A read is stale if its lag is above 0.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final

@@ -12,8 +12,6 @@ some order of the pairs, and is violated if it is violated in all. If there are 
 tried, and they cannot show a violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from dscheck.common.limits import Budget, Limits

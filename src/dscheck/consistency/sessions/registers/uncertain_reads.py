@@ -15,8 +15,6 @@ A read is ambiguous if several writes wrote its value, or if a compare-and-set o
 If the two worlds disagree, the level is undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, partial

@@ -9,8 +9,6 @@ An upper bound on staleness comes with the proof that the level holds, so it is 
 in doubt.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace

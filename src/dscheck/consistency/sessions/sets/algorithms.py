@@ -5,8 +5,6 @@ choice, it assumes neither, so a violation is certain. With a choice it assumes 
 violation proves the level. Otherwise the level is undecided.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -16,8 +16,6 @@ A chain orders the additions to its set. Together with the order of each session
 cat's read has d but lacks a, so d was added first; the same goes for dan's. `find_cycle` finds such cycles.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter

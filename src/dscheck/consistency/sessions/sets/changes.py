@@ -6,8 +6,6 @@
 Sets (the history's keys) and elements are given by their value codes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

@@ -10,8 +10,6 @@ For example, this violates monotonic-writes, since bob saw ann's second addition
 that match no state of the set, and proofs by a stronger level.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import replace

@@ -12,8 +12,6 @@ that each removal follows all additions of its element. If there is then no viol
 is true, the level holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from dscheck.consistency.sessions.sets.changes import SetChanges, SetRead

@@ -17,8 +17,6 @@ An element is represented by its presence bit, or else by the bit of its only ad
     missing & settled       0b01   the read is incomplete, for lack of a
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Describe the operations on sets, for the explanations of anomalies."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -9,8 +9,6 @@
 * Failed operations are omitted. An indeterminate change gets a bit like any other, but is not `acknowledged`.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator

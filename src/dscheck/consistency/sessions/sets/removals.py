@@ -9,8 +9,6 @@ but lacks x, saw one of the removals. `iter_implied_changes` draws these conclus
 checks that the assumption is possible. One valid order is enough to prove a level.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple

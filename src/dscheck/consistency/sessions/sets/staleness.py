@@ -15,8 +15,6 @@ The exact bound is the greatest inversion. It is found in one pass over the chai
 start so far with the earliest end at each chain position. Times are in the ticks of `AccessTimes`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -21,8 +21,6 @@ Where a result does not show which change a read saw, nothing is assumed here. `
 Wawrzyniak, PDP 2004: the four guarantees together are causal consistency.)
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -21,8 +21,6 @@ one that leads from a removal through two reads, since the sentence would say th
 element.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from functools import cached_property

@@ -7,8 +7,6 @@ stands for the initial value 0. If the client records causal positions, each cal
 or the `:position` of the preceding successful call.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from dscheck.consistency.groups import list_groups

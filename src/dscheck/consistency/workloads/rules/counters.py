@@ -6,8 +6,6 @@ The read must include each add that was acknowledged before it began, and may in
 before it returned. So it lies between -3 and 3. Unlike linearizability, this accepts 0.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.consistency.groups import list_groups

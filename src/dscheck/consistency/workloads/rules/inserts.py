@@ -4,8 +4,6 @@ Each transaction queries a key by a predicate, and inserts a record only if it f
 each has missed the other's record: a cycle of anti-dependencies, which is Adya's G2.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.common.formatting import join_with_and

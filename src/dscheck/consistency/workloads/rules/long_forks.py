@@ -7,8 +7,6 @@ sets of writes that the reads of a group of keys have seen form a chain. So it s
 and to compare neighbours.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import pairwise
 

@@ -7,8 +7,6 @@ shows the value that it wrote, so two that show the same value have lost an upda
 which is below every number.
 """
 
-from __future__ import annotations
-
 from array import array
 from itertools import pairwise
 

@@ -4,8 +4,6 @@ Each `add` reads the greatest value in some tables, and inserts a row with the n
 transaction's timestamp, `sts`. The final read returns all rows, ordered by their timestamps.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import pairwise
 

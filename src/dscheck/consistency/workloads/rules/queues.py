@@ -6,8 +6,6 @@ Jepsen counts 1 as lost. That is right for a queue that delivers a message again
 other queue may have given 1 to the dequeue, and a history does not say which kind it has.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

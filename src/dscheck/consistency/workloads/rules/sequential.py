@@ -4,8 +4,6 @@
 opposite order. So `[7 [nil "7_0"]]` is a valid result, and `[7 ["7_1" nil]]` is not.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

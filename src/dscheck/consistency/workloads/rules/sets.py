@@ -9,8 +9,6 @@ An element is *known* once its add was acknowledged, or a read has returned it. 
 As in CockroachDB's suite, no read may have an element twice, or one whose add failed.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import numpy as np

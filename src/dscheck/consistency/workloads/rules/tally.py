@@ -1,7 +1,5 @@
 """Collect what a rule finds: its counts, and one witness for each kind of anomaly."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -14,8 +14,6 @@ known, and all transactions are committed. There is no implicit initial transact
 `History.line` is the line of a transaction's first event.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import IO, Final
 

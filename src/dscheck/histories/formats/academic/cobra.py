@@ -25,8 +25,6 @@ has, here the string `hash 55`. `hints["notes"]` counts the reads without a writ
 `History.line` is the byte offset at which a transaction begins.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -17,8 +17,6 @@ Conventions, shared with PolySI, VeriStrong and AWDIT, which use the same format
 `History.line` is the number of the transaction in the file, from 1.
 """
 
-from __future__ import annotations
-
 import struct
 from pathlib import Path
 from typing import IO, Final

@@ -17,8 +17,6 @@ Conventions:
 * The object is initially empty.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import IO, Any, Final

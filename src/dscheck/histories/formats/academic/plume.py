@@ -17,8 +17,6 @@ Conventions:
 `History.line` is the line of a transaction's first event.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import IO, Final
 

@@ -14,8 +14,6 @@ Conventions:
 * Times are nanoseconds.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import IO, Final
 

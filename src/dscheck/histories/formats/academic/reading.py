@@ -3,8 +3,6 @@
 A format's name selects its parser.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final

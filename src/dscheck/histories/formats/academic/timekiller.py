@@ -18,8 +18,6 @@ Conventions:
 A file may be a single line, so in place of a line number each transaction gets its position, from 1.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

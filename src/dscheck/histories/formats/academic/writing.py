@@ -4,8 +4,6 @@ The formats of dbcop, Plume and AWDIT have only reads and writes of integers. So
 decodes the keys and values, and refuses a history with anything else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

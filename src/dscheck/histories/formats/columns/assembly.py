@@ -8,8 +8,6 @@ gets an alternative reading in which it did fail. Its account lists the guesses 
 `note` is unused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

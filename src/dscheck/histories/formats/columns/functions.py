@@ -11,8 +11,6 @@ The user may instead check the table against a data type of their own, whose `ta
 So a name gets its built-in meaning only as far as that is safe: see `Functions.parse`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final

@@ -13,8 +13,6 @@ other function. A row may also be something else:
 Without times, only the order of each process's rows is known.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace

@@ -9,8 +9,6 @@ A table is immutable: the stages of `reading.read_table` refine it with `with_ro
 `without`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property

@@ -8,8 +8,6 @@ Here the column `value` is shared by arguments and results. So `Cells.argument` 
 the `get` is in `Cells.value`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache, partial

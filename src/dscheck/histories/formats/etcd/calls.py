@@ -14,8 +14,6 @@ In an argument, `at` is the revision to read or to compact at. In a result, `"ex
 value that is present but not shown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 

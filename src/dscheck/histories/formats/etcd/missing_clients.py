@@ -10,8 +10,6 @@ are three signs of that:
 With such a sign, the history gets an `Alternative`, because of which a violation is reported as undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path

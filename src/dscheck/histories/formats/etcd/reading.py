@@ -13,8 +13,6 @@ that. Its field `versioned` builds the complete one, of the data type `versioned
 `{"value": "1", "version": 2, "revision": 3}`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ taken. Ranges, reads of a past revision, watches, and keys that ever had a lease
 The data type `kv` uses this history, and so do the consistency levels that `versioned-kv` does not have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -11,8 +11,6 @@ Only the transactions are read. They are a few completions from the middle of on
 cycle. So they show neither real time nor who appended 7, and can be violated, but never pass.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

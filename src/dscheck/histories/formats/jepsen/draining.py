@@ -8,8 +8,6 @@ The last one states that the queue was empty. The order of the dequeues is unkno
 drain, and has a process of its own.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import Final

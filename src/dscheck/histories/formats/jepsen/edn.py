@@ -8,8 +8,6 @@
 An invocation and the next event of its process make one operation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final

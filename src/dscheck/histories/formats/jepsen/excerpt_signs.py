@@ -10,8 +10,6 @@ None of them is proof, since a user may have removed only the nemesis, or the ot
 makes a history pass. It only withdraws a violation that an unknown initial state would explain.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

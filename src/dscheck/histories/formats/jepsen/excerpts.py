@@ -13,8 +13,6 @@ result then says nothing about the initial state, and its effect is a part of th
 also occur if the outcomes of these calls are unknown.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Final

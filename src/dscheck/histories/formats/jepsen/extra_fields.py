@@ -5,8 +5,6 @@
 :position, :link      the causal workload: a call's place in the causal order, and that of its predecessor
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any, Final
 

@@ -8,8 +8,6 @@ The invocation of a final read is marked like this:
 final only if the line ends with both fields. The engine skips them, so they are found here.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

@@ -11,8 +11,6 @@ A short file may have been picked by hand, so each of its gaps counts.
 A gap never makes a history pass. It only withdraws a violation that the missing calls could explain.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple

@@ -6,8 +6,6 @@
 These two events become one transaction of process 0: append(x, 1); r(y) = [2].
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Final

@@ -11,8 +11,6 @@ The etcd logs, as above, are recognised by a dash after the logger name. Their r
 nil. A compare-and-set that they log as `:fail` observed another value, so it is OK, with the result False.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -13,8 +13,6 @@ It takes the first workload that has all functions of the history. Maelstrom's o
 is never read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -17,8 +17,6 @@ Beside the arrays of the operations, the engine's `columns` have these entries:
     drained      set only with `--disk`, when the operations have gone to disk and the arrays are a sample
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

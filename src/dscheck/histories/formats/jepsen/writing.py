@@ -9,8 +9,6 @@ There is only one `value`, for both the argument and the result, and an update r
 histories would therefore be read back differently; `_check_representable` refuses those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -15,8 +15,6 @@ without declarations, none of this applies: several arguments are a list, and th
 its name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from enum import Enum, auto

@@ -11,8 +11,6 @@ Only the loosest orders are listed: each call is invoked as early as it can be, 
 must follow it. Any other order allows fewer results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@
 A violation that the second meaning explains is undecided.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Read the results in a report of Lincheck as a history."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

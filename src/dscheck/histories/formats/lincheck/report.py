@@ -12,8 +12,6 @@ Current versions separate the parts by rules. Those before 2.20 have titles, and
 The text before the table is skipped, and so is all after it, such as the interleaving.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import dropwhile

@@ -8,8 +8,6 @@
 A log may have the scenarios of earlier iterations too. The results belong to the last one before them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile

@@ -17,8 +17,6 @@ Both are `write(5)` on key x by ann. The engine parses these lines, and this mod
     settling   stores the alternative readings that change when operations completed
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

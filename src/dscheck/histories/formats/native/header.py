@@ -18,8 +18,6 @@ and alternative readings:
 In a decoded hint, JSON's lists have become tuples.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from difflib import get_close_matches

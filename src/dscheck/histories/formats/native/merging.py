@@ -11,8 +11,6 @@ alternative readings, is copied afterwards. To find the row again, its line numb
 the file, by the addition of `get_line_offset`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

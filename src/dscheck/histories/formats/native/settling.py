@@ -6,8 +6,6 @@ misunderstand new kinds of changes. So such readings have a hint of their own, w
 operation that differs. A reader that ignores the hint keeps the doubt, which is sound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

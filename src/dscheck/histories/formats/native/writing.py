@@ -10,8 +10,6 @@ in the order of the events. `exact` makes the reader take the results literally.
 a result that only repeats its argument, as in `write(5) -> 5`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -8,8 +8,6 @@
 function, and the draft's table FUNCTIONS translates `SetValue` to `set`, and `GetValue` to `get`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from typing import Any, Final

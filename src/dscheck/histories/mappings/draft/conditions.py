@@ -10,8 +10,6 @@ second write into `cas(a, b)`, with the result in `done`. A field that always sa
 `mode=NX`, is a condition too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

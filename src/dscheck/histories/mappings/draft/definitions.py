@@ -5,8 +5,6 @@ FUNCTIONS = {
 }
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 

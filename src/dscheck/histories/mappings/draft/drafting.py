@@ -1,7 +1,5 @@
 """Draft a mapping for a log: guess what its fields mean, write the code, and try it on the whole log."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple

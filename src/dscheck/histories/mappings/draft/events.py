@@ -14,8 +14,6 @@ by the way its texts alternate.
 calls, [0, 1], and sets `guesses.return_rows` to their returns, [2, 3].
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple

@@ -10,8 +10,6 @@ The draft is executed, so text from the log may enter it only through `quote`, t
 the name of a variable, which keeps only ASCII letters, digits and underscores.
 """
 
-from __future__ import annotations
-
 import json
 import keyword
 import re

@@ -9,8 +9,6 @@ The parameter `function` is the field that has these texts. The draft's table FU
 result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

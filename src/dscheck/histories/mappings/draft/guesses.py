@@ -11,8 +11,6 @@ A stage chooses among the fields that `list_unassigned` still has, usually by gi
 scores a field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ ranks higher, because the calls of the client `c1` do not overlap. Other evidenc
 and that most logs are in the order of completion. The order of the criteria is heuristic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from itertools import permutations, product

@@ -12,8 +12,6 @@ overlap the second. As the end, it makes the calls follow each other. So it is t
 written. `time_questions` adds a question wherever that choice lacks evidence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import itemgetter
 from typing import Any, Final

@@ -11,8 +11,6 @@ The evidence is that a read shares its key with the write of the value that it r
 `guess_key` needs the arguments and results to be known.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -14,8 +14,6 @@ Unknown functions, statuses and fields need no such search, since the draft's co
 lists of messages that polls return are not searched.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple

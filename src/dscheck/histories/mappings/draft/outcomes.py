@@ -17,8 +17,6 @@ A known status is one that the table reader understands without OUTCOMES, such a
 text in lower case.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -11,8 +11,6 @@ and checking it as a stack would be a false alarm. So the order in which element
 type, and a mismatch becomes a question.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

@@ -12,8 +12,6 @@ one call.
 A *mark* is a field that shows a record to be an operation, such as `conn` and `key` above.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence

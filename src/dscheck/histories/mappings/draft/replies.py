@@ -9,8 +9,6 @@ does not know `busy`, so that becomes an unanswered question. `guess_token` and 
 that make the check stricter.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -9,8 +9,6 @@ that the draft should unwrap it. A real bug spoils only a few results, whereas a
 each such pattern becomes an unanswered question.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

@@ -10,8 +10,6 @@ Objects, URLs and texts are split further, so that each part can get a role of i
 `url` is a group, since its parts are fields too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing

@@ -8,8 +8,6 @@
 A Unix time shows its unit by its size, while `took` may have any. `rows` are the records that are operations.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

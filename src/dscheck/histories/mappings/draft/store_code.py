@@ -7,8 +7,6 @@ Both are dicts, and each `Statement` puts one field of the record into one of th
         result["version"] = parse_tag(cell)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from dscheck.histories.mappings.draft.expressions import FieldAccess, format_comment, quote_all

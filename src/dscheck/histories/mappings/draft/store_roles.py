@@ -3,8 +3,6 @@
 For a field with the role "version", a draft gets the statement `result["version"] = parse_tag(cell)`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 

@@ -10,8 +10,6 @@ cells confirm that: the read repeats the version of its value's write. A role th
 an unanswered question.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 

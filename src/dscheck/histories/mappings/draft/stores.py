@@ -12,8 +12,6 @@ again, with the store's fields set aside.
 Commands, entries, tags and refusals are as in `formats.columns.key_value`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -8,8 +8,6 @@ Suppose that the chosen `Candidate` has `ts` as the end, and `took` as the durat
 show that, so the user gets questions such as "Is took in ms?".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -14,8 +14,6 @@ one function has, such as the expected value of a `cas`.
 Here a write is any operation with an argument, and a read any that returns a value other than true or false.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from itertools import product

@@ -5,8 +5,6 @@ as a plain one could give a wrong verdict. So it becomes the unanswered question
 set?". `check_variants` needs the arguments and results to be known.
 """
 
-from __future__ import annotations
-
 from dscheck.common.lexicon.commands import (
     CREATING_ENDINGS,
 )

@@ -18,8 +18,6 @@ The draft returns [] for a record that is no operation, and None for one that it
 `quote` and `format_comment`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final

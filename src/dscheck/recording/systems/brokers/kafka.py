@@ -9,8 +9,6 @@ The session sends kafka-python's requests on dscheck's own socket. The library's
 choose nodes themselves, in threads.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import socket

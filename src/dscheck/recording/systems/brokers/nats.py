@@ -15,8 +15,6 @@ which a cluster behind proxies needs. Its JetStream calls also read only the fir
 the statuses 408 and 409 like 404.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode

@@ -10,8 +10,6 @@ each other, so each needs an address of its own.
 The client is py-amqp, since pika's blocking calls have no deadline.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

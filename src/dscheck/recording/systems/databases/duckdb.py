@@ -1,7 +1,5 @@
 """DuckDB, embedded in this process, with one cursor for each client."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import Any, ClassVar
 

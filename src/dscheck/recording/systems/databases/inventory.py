@@ -16,8 +16,6 @@ and a workload inserts the initial rows with the keys 0, 1, 2, and so on:
 (True, False)
 """
 
-from __future__ import annotations
-
 import re
 from ctypes import Structure, c_bool, c_double, c_int64, sizeof
 from functools import lru_cache

@@ -4,8 +4,6 @@ Without a URL, `start` creates a data folder and starts a private server. With o
 the run on the user's server, which `stop` drops. That database is what the base classes call the schema.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import closing, suppress

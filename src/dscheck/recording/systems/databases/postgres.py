@@ -10,8 +10,6 @@ That takes no snapshot, and so does not affect isolation. A pooler is recognised
 id that it reports is made up.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 import re

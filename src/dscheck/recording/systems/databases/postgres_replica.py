@@ -4,8 +4,6 @@ Node 0 is always the primary. Each client writes there, and reads from one repli
 committed write, unless the level makes COMMIT wait until every replica has applied it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from functools import partial

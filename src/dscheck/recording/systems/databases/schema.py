@@ -4,8 +4,6 @@ Dropping the wrong schema would destroy a user's data. So if CREATE SCHEMA is re
 name is taken, nothing is dropped. If its reply is lost, the schema may exist, and is dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final

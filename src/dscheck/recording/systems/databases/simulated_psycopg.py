@@ -8,8 +8,6 @@ A simulation can control neither. So `connect` points libpq at a Unix socket in 
 Whenever psycopg would wait, `_Connection.wait` lets the relay move the bytes instead, in simulated time.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Generator, Mapping
 from contextlib import ExitStack, suppress

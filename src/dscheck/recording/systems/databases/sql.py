@@ -17,8 +17,6 @@ that is `LostDataError`, as the database's `Inventory` decides. But where nodes 
 invisible for `GRACE_SECONDS`. A transaction that began within that time only fails with `NoEffect`.
 """
 
-from __future__ import annotations
-
 import re
 from abc import abstractmethod
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ out if there are several primaries. After a failover, a client whose node has be
 and so searches again. With one node, all this is skipped.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from contextlib import closing, suppress
 from copy import copy

@@ -4,8 +4,6 @@ A level that starts with `journal` uses a rollback journal, and the others use a
 settings are pragmas.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from typing import Any, ClassVar, Final

@@ -10,8 +10,6 @@ On a user's server a run must stay in its own schema, so `refuse_schema_change` 
 search_path`.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from itertools import pairwise

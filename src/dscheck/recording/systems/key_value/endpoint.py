@@ -8,8 +8,6 @@ The login and the path of the URL take precedence over parameters such as `?user
 environment.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import ssl

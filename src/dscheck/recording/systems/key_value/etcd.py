@@ -8,8 +8,6 @@ Clients use its JSON gateway over HTTP, where keys and values are in base64. The
     lock 3     the workload's lock 3 is held; the key is attached to an etcd lease, and is deleted with it
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import closing, suppress
 from http.client import HTTPException

@@ -10,8 +10,6 @@ Most requests have one reply. A watch has a stream of them, one on each line, wh
 The gateway needs only `http.client`, whereas the library `etcd3` needs an old protobuf.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import socket

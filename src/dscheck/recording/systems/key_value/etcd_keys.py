@@ -4,8 +4,6 @@ Its keys have a prefix. Leases have no names, so its own get ids from a random r
 `require_own_keys` refuses a request that names any other key.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

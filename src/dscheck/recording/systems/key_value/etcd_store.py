@@ -18,8 +18,6 @@ The functions, with the fields of their arguments, are:
     compact                `at`, the revision before which old versions are discarded
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from dscheck.recording.systems.key_value.etcd import EtcdSession

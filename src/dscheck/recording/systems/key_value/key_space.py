@@ -5,8 +5,6 @@ the run, `reserve` checks that no key has that prefix, and that the user may del
 `release` deletes them. The subclasses for Redis and etcd send the requests.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 The session implements the protocol itself, which is shorter than adapting a library's sockets and errors.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, ClassVar, Final

@@ -9,8 +9,6 @@ The session implements each interface with these commands:
     leases     SET with NX and an expiry
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -6,8 +6,6 @@ The server is identified by `HELLO`, which ACLs cannot deny, unlike `INFO`. A ru
 script cache, because `SCRIPT FLUSH` would drop the user's too.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

@@ -17,8 +17,6 @@ False
 Implementing the protocol is shorter than adapting a library's sockets and errors.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ and stays read-only until an operator clears that. So a run leaves a reserve fre
 before its first write and as it goes on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from http.client import HTTPException

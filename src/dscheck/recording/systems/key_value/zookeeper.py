@@ -7,8 +7,6 @@ The session implements the binary protocol itself, because the client library ka
 requests back. Integers are big-endian, and each string and each message starts with its length in four bytes.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ An object's version is its ETag. For example, a put with If-Match has these outc
     500, 503, no reply  OSError: the outcome is unknown
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from http import HTTPStatus

@@ -7,8 +7,6 @@ its configuration. `Connection` switches all of that off.
 The caller decides from a `ReplyError`'s status and code whether the request may have taken effect.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from threading import Lock
 from typing import Any, Final

@@ -8,8 +8,6 @@ there each version is deleted by its id.
 The server is under test, so its listings may be wrong. `list_pages` ends even if their pages form a loop.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

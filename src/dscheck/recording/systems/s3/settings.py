@@ -7,8 +7,6 @@ Credentials never come from the URL.
 boto3's credential chain is not used, because it contacts metadata services, STS and SSO, and runs programs.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

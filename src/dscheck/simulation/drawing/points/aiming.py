@@ -17,8 +17,6 @@ The parents of a seed are the aimed seeds in the first half of those before it, 
 search/series.py). So a seed is the same run for any number of workers, and wherever the search begins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import count, groupby, islice

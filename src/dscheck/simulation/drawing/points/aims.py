@@ -1,7 +1,5 @@
 """Decides which faults are tried at which points, and in which order. The ranks are heuristics."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence

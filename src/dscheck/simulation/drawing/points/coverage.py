@@ -4,8 +4,6 @@ A point is covered once the system has made progress after a fault there, and be
 the last episode of a run that passed, the recovery phase has shown that.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

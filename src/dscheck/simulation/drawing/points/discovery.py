@@ -6,8 +6,6 @@
 A later run repeats the fault, and adds one at such a point.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from math import inf

@@ -16,8 +16,6 @@ A run has several episodes because start-up takes about half of a short run. Eac
 between two of them is a call of the plan, with `is_check`.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -9,8 +9,6 @@ of a crash, few crashes serve only to lead to a point:
     one that a parent has missed    once more: after those faults, or in a first start with fewer crashes
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@ A poor name only merges two points, or splits one. But saved plans name their po
 these names, their replays miss those points.
 """
 
-from __future__ import annotations
-
 import re
 from hashlib import sha1
 from typing import Final

@@ -9,8 +9,6 @@ An event that is as frequent without calls comes from a timer, such as a heartbe
 the last two parts take a quarter of that time, since the heartbeats of a cluster make idle time expensive.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace

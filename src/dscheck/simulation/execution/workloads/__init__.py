@@ -19,8 +19,6 @@ A workload has state, so `find_workload` returns a factory that creates one for 
 ('GSet', True)
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from contextlib import contextmanager

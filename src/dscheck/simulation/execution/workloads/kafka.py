@@ -12,8 +12,6 @@ may be stale, so they are checked here, and are not in the history. Only for the
 each list become a call of `committed`, before the assign.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import Any, ClassVar, Final

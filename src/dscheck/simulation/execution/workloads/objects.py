@@ -1,7 +1,5 @@
 """The workloads that are checked for linearizability: `echo`, `unique-ids` and `lin-kv`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable
 from typing import Any, ClassVar, Final, cast

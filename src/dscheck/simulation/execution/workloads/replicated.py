@@ -7,8 +7,6 @@ checker requires those final reads to have all acknowledged updates.
 `finish` is a read, so `act` uses it for ordinary reads too; `client.is_final` distinguishes the two.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from dscheck.recording.systems.system import Session

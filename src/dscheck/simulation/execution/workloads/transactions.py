@@ -7,8 +7,6 @@ reads filled in:
     reply      {"type": "txn_ok", "txn": [["r", 1, [31]], ["append", 1, 71]]}
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, NamedTuple
 
 from dscheck.recording.workloads.workload import Client

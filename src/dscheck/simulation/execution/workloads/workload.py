@@ -6,8 +6,6 @@
 0 to 2, steps 50 to 99 the keys 1 to 3, and so on. That keeps the history of each key short enough to check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final, cast
 

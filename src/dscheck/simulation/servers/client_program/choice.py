@@ -10,8 +10,6 @@ interpreter in each run. The first of these decides where a run begins:
 A run that begins in dscheck's process begins again in the program if the class connects by itself.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

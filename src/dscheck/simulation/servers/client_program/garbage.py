@@ -5,8 +5,6 @@ allocations. But a hash table such as that of the context variables needs more o
 collide, and addresses change with the caller's environment. So messages are counted instead.
 """
 
-from __future__ import annotations
-
 import gc
 from typing import Final
 

@@ -3,8 +3,6 @@
 Its arguments are the address of the control connection, the user's current folder, and the class's file.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import socket

@@ -1,7 +1,5 @@
 """The machine of the client program, and dscheck's end of the control connection."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import nullcontext

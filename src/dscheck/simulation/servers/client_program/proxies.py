@@ -4,8 +4,6 @@ An exception is copied too, with its text, its causes and its traceback, and is 
 class. If it returns to its own process, as through `__exit__`, it is the original again.
 """
 
-from __future__ import annotations
-
 import inspect
 import io
 import pickle

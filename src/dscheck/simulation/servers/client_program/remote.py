@@ -1,7 +1,5 @@
 """Starts a system in the client program, and serves the program's requests for ports and servers."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 Each launcher adds other folders, and a library that searches all of them would take another simulated time.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import defaultdict

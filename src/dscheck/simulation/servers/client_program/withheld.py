@@ -4,8 +4,6 @@ The class would silently take its default, and so test another configuration tha
 is searched, since a report from the program would shift the run. A computed name goes unnoticed.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 from collections.abc import Container, Iterator

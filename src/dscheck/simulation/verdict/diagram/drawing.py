@@ -11,8 +11,6 @@ The last row is a gap. Faults are shaded bands, and the witness is highlighted. 
 small constants in coordinates are margins.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 The requests and replies of the report's first witness are marked.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from bisect import bisect_right

@@ -12,8 +12,6 @@ The last two apply only while too many events remain. Events are compared only b
 are the clients' messages, faults and phases.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Decide whether a race caused the exception that ended one of the object's own threads or tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final

@@ -7,8 +7,6 @@ are constant or count up.
 ["*(('put', n) for n in range(2, 5))", "('get', 2)"]
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -12,8 +12,6 @@ is what the class intends. So `load` is marked `was_cancelled`, like a call that
 is recognised as the canceller because it used an attribute named `cancel`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from concurrent import futures

@@ -4,8 +4,6 @@ A replay has no such timeout, so the run's results cannot be compared with one. 
 two specific bugs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Convert the calls of a concurrent run into the records of a history."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import Any, NamedTuple
 

@@ -9,8 +9,6 @@ A time slice is the lines that one actor runs between two context switches. The 
 number of lines. The full form abridges a long run too, but keeps all lines in which accesses conflict.
 """
 
-from __future__ import annotations
-
 import linecache
 import sys
 from collections import Counter

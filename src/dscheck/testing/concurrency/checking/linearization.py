@@ -12,8 +12,6 @@ This applies the definition directly (Herlihy and Wing, "Linearizability: a corr
 concurrent objects", 1990, section 2). Programs are small enough to replay every order on the object itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from enum import Enum

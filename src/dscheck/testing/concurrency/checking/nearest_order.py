@@ -8,8 +8,6 @@ those the fewest exceptions and deadlocks. If the search reaches its limit, it r
 which can only blame more calls than necessary.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final

@@ -14,8 +14,6 @@ Correct code can also give results that no plain replay does. So the oracle trie
 4. If calls wait for each other, as at a barrier, it lets them overlap while they wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

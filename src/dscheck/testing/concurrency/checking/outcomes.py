@@ -12,8 +12,6 @@ A large program has many overlaps that play no part in its failure. So an outcom
 symptom and further pairs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from difflib import get_close_matches

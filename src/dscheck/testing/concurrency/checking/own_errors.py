@@ -8,8 +8,6 @@ Any other exception of a call is a result. But a failed assertion says that the 
 caller ever sees the exception that ends one of its threads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from textwrap import shorten
 from typing import Final

@@ -9,8 +9,6 @@ These are the lines where an actor stopped, and the accesses that another actor 
 Within a rank, lines nearer to a context switch come first. Those that a loop repeats come last.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from enum import IntEnum, auto

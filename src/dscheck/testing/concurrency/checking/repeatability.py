@@ -11,8 +11,6 @@ runs are repeated, at the start of a test and before a violation is reported:
 If something varies, `VariationsFound` restarts the test, which then masks it (see `variations`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Final

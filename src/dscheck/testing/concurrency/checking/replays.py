@@ -5,8 +5,6 @@
 A plain replay lets background work settle before each call. A *variant* is a replay under another schedule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 from typing import Final

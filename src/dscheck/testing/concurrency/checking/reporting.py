@@ -14,8 +14,6 @@ To run this program first every time, add this decorator to the test:
     @example([('add', 'a', 0)], [('add', 'a', 0)])
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final

@@ -10,8 +10,6 @@ Every run has its own objects. An object of a replay gets the number of the one 
 the run, unless the replay has already given that number to another object.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The oracle for `spec=`, which passes each concurrent run to `verify` as a history."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -9,8 +9,6 @@ A call is parked only where it cannot go on without another call, so never at a 
 running call holds. The exception is a call that was cancelled, which may be parked at any `await`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from functools import partial

@@ -12,8 +12,6 @@ A symptom names every part of the result that differs, so that accepting it hide
 keep these texts in `accept=`, so their wording must not change.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """What an oracle returns for a concurrent run whose results it does not allow."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 

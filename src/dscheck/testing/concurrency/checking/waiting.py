@@ -9,8 +9,6 @@ run:
     step 3   client 1 resumes, and returns
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations

@@ -21,8 +21,6 @@ reasons, none of which applies to `take`:
 A call that blocks forever must also block if it begins after all the others, or else its wake-up was lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

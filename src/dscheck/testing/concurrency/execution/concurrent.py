@@ -6,8 +6,6 @@
 The clients are all threads or all asyncio tasks. A deadlock ends the block of `run.activate()` early.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

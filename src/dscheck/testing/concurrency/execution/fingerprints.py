@@ -19,8 +19,6 @@ Taking a fingerprint must not run the code under test, which could change the st
 through the methods of their built-in base classes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import gc

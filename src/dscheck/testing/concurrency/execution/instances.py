@@ -6,8 +6,6 @@ return connect(), which is awaitable                   what awaiting that gives
 return Barrier(), whose `await` blocks or gives None   its result, and the subject `is_awaited`
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from functools import partial

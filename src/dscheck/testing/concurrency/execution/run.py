@@ -10,8 +10,6 @@ skipped, and the blocked calls keep `completed = None`. A real error of the run 
 `scheduler.failure`, and `activate` raises it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import random

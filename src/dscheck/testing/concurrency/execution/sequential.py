@@ -11,8 +11,6 @@ thread-local variable depends on the caller. So the test's thread lets the clien
     _give_turn(1)        client 1 calls put
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

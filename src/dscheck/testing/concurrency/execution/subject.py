@@ -5,8 +5,6 @@
 Each run calls the `factory` for a new object, follows the subject's settings, and adds what it has shown.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

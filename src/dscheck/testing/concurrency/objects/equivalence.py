@@ -10,8 +10,6 @@ True
 False
 """
 
-from __future__ import annotations
-
 from collections import ChainMap, Counter
 from collections.abc import Hashable, MutableMapping, Sequence
 from typing import Any

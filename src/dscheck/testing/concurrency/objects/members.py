@@ -16,8 +16,6 @@ A dotted name such as "stats.hits" is a member of an attribute, unless it is one
 in `operations`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import inspect

@@ -5,8 +5,6 @@ can switch inside that dict's methods. If it holds a `threading.Lock`, it is mea
 also has `async` methods.
 """
 
-from __future__ import annotations
-
 import gc
 import logging
 import sys

@@ -7,8 +7,6 @@
 A few names, such as `ENTER` and `ITERATE`, stand for statements instead of methods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final

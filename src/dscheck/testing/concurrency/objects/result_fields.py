@@ -4,8 +4,6 @@ A statistic of waits, such as `stats().wait_count`, may be 2 in a correct concur
 no call waits, so it is 0. The 2 is therefore replaced by "any number up to 2".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

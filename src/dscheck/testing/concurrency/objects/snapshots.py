@@ -19,8 +19,6 @@ The snapshot of an opaque object has its identity and its public data. These are
     data that cannot be read     Opaque(Anonymous()), a *wildcard*: it matches any anonymous snapshot
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress

@@ -11,8 +11,6 @@ The total repeats, so it is compared exactly. The number is new in each run, so 
 to a renaming: 7, 8 matches 9, 10, but not 9, 9. The clerk follows neither rule, and is not compared.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from enum import Enum, IntEnum, auto

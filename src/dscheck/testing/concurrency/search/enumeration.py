@@ -13,8 +13,6 @@ The budget is shared first among the kinds of race, then equally among the pairs
 their behaviours. A pair of methods is covered once the likely preemptions of one of its cases have run.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial

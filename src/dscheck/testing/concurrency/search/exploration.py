@@ -17,8 +17,6 @@ A state without a new behaviour is extended only in the first two ways, and only
 last new behaviour.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Hashable

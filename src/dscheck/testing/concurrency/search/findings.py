@@ -4,8 +4,6 @@ The search does not depend on `accept=`: it records accepted outcomes like all o
 only afterwards. So a test that accepts all that its report has listed repeats the same runs, and passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property

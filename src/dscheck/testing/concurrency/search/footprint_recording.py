@@ -10,8 +10,6 @@ A point then has the accesses of all segments before it, and those of all segmen
 known by the names in the code, and by comparing the fingerprints before and after the call.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field

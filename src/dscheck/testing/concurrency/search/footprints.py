@@ -16,8 +16,6 @@ of parallel programs").
 The `Footprint` of a call is only an estimate, so the ranks order the preemptions, and exclude none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from enum import Enum, auto
 from typing import NamedTuple

@@ -6,8 +6,6 @@ A race in a line can show only if both hold. So a passed test lists the gaps, in
     1 of 40 lines never ran beside another call: Cache.put 18
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

@@ -10,8 +10,6 @@ line that assigned it, as after `items = self._items`.
 An unknown instruction may use all names of its function, and write all that the function may write.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import lru_cache

@@ -11,8 +11,6 @@ A preemption may select any option: a client, a background thread, the end of a 
 cancellation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from threading import get_ident
 from typing import Final, NamedTuple

@@ -11,8 +11,6 @@ The scope learns names while code runs. They add points, and globals to fingerpr
 earlier states and probes out of date.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass

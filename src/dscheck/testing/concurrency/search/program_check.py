@@ -4,8 +4,6 @@ A failing schedule that may show something new is run again, to log its lines an
 again, and is then added to the findings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

@@ -12,8 +12,6 @@ Arguments follow from the annotations. They have few values, so that clients oft
 The enumeration races the `examples`, and uses the distinct calls to fill the object beforehand.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import (

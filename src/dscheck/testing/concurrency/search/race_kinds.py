@@ -9,8 +9,6 @@ A race may corrupt the object although both calls return the right results. So i
 ways, `_examine` follows it up with a further call or a second preemption.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress

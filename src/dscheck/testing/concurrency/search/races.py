@@ -5,8 +5,6 @@ second=(2,))` means: after the `put`, run `clear()` in the middle of the `get`. 
 record of its run afterwards, and so is also called `run` here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A test is vacuous if no run could have shown a race. For example, every call rai
 arguments had the wrong type, or no two calls ever overlapped, or every call returned None.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import combinations

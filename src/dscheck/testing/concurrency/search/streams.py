@@ -18,8 +18,6 @@ a b a a b a
 The usage of a stream is the work that it has done, divided by its weight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
 from itertools import count

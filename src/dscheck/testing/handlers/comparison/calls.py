@@ -5,8 +5,6 @@ harmless. The order of the calls, the handler that has made them, and the links 
 are not compared.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 That is as hard as graph isomorphism, so the search backtracks, and has a limit on its work.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Set
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Says how a run differs from a serial order."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence, Set

@@ -6,8 +6,6 @@
 (True, False)
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ The sleeps of handlers add up in a serial order, and overlap otherwise. So a key
 outlast one run only. If both runs have it, its value is still compared.
 """
 
-from __future__ import annotations
-
 from dscheck.testing.handlers.comparison.holes import Expiry, find_expiry_tolerance
 from dscheck.testing.handlers.comparison.matching import Matcher
 from dscheck.testing.handlers.comparison.outcomes import Outcome

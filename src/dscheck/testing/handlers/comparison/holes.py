@@ -1,7 +1,5 @@
 """The leaves of a pattern that match more than one value."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Matches a value with a pattern, each hole on its own. What the holes must agree on becomes constraints."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Set
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ Objects are read through their stored attributes, since a property or an iterati
 "{'body': {'paid': True}, 'rows': <list_iterator>}"
 """
 
-from __future__ import annotations
-
 import pickletools
 import re
 import sys

@@ -1,7 +1,5 @@
 """Builds a pattern by anti-unification: it has what the base and the probe share, and holes for the rest."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Set

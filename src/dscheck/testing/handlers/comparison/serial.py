@@ -1,7 +1,5 @@
 """The outcomes of the serial orders, with which each concurrent run is compared."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set

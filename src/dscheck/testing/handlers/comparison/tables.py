@@ -1,7 +1,5 @@
 """Turns tables into bags of rows, without what the user ignores. A row that stays the same is read once."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Recognises times: datetimes, ISO text, ids of Redis streams, and numbers of seconds or their fractions."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import UTC, datetime

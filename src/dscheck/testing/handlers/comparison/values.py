@@ -1,7 +1,5 @@
 """Immutable trees of data. A leaf is None, a number, text, bytes, a time or a `Symbol`."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A database whose data a test can save, read and restore."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import os

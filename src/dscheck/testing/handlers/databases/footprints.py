@@ -9,8 +9,6 @@ A footprint may name more than its request has touched, but never less. So it is
 the request uses is known to be *harmless*: to depend on no other request, except through what is named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Chooses a database by its name, or by the URL of a running server."""
 
-from __future__ import annotations
-
 from pkgutil import resolve_name
 from typing import Final
 

@@ -4,8 +4,6 @@ The relay of a private server admits the test's own user without a password, as 
 a client needs only `db.host` and `db.port`, and the machine's other users still stay out.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -4,8 +4,6 @@ One thread serves all connections. It passes each request on at once, unless the
 step. The test's threads call `pump` too, so that all that a handler has sent is seen before another runs.
 """
 
-from __future__ import annotations
-
 import gc
 import selectors
 import socket

@@ -11,8 +11,6 @@ lets the routine go on to its next pause like this:
 'begin x := 1; if x > 0 then <update t set n = x> update t set n = x; end if; end'
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Set
 from typing import Final, NamedTuple

@@ -12,8 +12,6 @@ If a call raises OSError or EOFError, the client gets the remaining output and i
 DscheckError does the same, and also fails the running test.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 

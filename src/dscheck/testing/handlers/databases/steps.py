@@ -6,8 +6,6 @@ step.wait(has_reply, timeout)                                  # only if it is b
 step.end("1 row", footprint)
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Reads and changes where an entry of `settings.DATABASES` leads."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """`django_fixture`, which lets pytest-django set up dscheck's databases in place of its test databases."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

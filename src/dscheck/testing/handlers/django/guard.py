@@ -5,8 +5,6 @@ other aliases. Wrappers belong to their threads, so each is checked when it is u
 gives the other aliases test databases, so any other `django_db_setup` is refused at the first use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import wraps

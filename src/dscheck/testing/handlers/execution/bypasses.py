@@ -1,7 +1,5 @@
 """Notices work of a handler that is not scheduled: at another server, or in an older event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import asyncio.selector_events
 import socket

@@ -8,8 +8,6 @@ An SQL server does not notice skipped time, so a lease there would never expire.
 confirmed by a run that really waits, and so is a pass that has read that server's clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from time import sleep, time

@@ -10,8 +10,6 @@ Containers and the objects under test are restored. Any other object may be a *r
 or a callback for cleaning up. A fixture that gains or loses one is left as it is.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterator, Mapping
 from datetime import date, time, timedelta

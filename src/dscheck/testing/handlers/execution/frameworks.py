@@ -1,7 +1,5 @@
 """Adapts handlers to web frameworks, mostly by doing what their servers do for a request."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Any

@@ -1,7 +1,5 @@
 """Starts the handlers of one call of `concurrently`, and retries one after its fault."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections import Counter

@@ -4,8 +4,6 @@ The body creates new mocks in each run, and most have no name. So a mock is iden
 outermost parent was created, and is named as the first code that calls it spells it.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

@@ -4,8 +4,6 @@ Such a driver uses none of Python's sockets, and its classes cannot be patched. 
 calls. That is slow, and is done only in a few serial runs.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Observes and restores `django.core.mail.outbox`, which pytest-django also offers as `mailoutbox`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -8,8 +8,6 @@ ends by itself looks the same. So serial runs measure how many requests in a row
 and no loop is interrupted before it has exceeded that number.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable
 from typing import Final

@@ -7,8 +7,6 @@ until all programs are idle. Then all that the last step has caused is at the re
 These requests count as those of an async driver, so a handler may have several at once.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The real threads that serve as proxies. They are reused, since starting one costs more than a request."""
 
-from __future__ import annotations
-
 import os
 from _thread import allocate_lock, start_new_thread
 from collections.abc import Callable

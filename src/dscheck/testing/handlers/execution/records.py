@@ -1,7 +1,5 @@
 """What a run leaves for the checks and the report."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Hashable

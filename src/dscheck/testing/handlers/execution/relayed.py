@@ -9,8 +9,6 @@ The request of an async driver blocks no thread. It gets a scheduled thread of i
 has finished the callback that sent it.
 """
 
-from __future__ import annotations
-
 import threading
 from _thread import LockType, allocate_lock, get_ident
 from collections.abc import Callable, Iterator

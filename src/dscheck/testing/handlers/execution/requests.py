@@ -8,8 +8,6 @@ A reply may be late, too. That matters only to state in memory, as when a handle
 it is tried only as the single preemption of a schedule.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence

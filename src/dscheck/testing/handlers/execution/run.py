@@ -3,8 +3,6 @@
 After a hang, the scheduler unwinds the body and the handlers, as it does the clients of the race finder.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import random

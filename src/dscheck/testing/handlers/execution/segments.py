@@ -5,8 +5,6 @@ request, and the code up to that handler's next. Memory has no footprints, so a 
 others if it shows that handlers wait for each other there, or for the clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -3,8 +3,6 @@
 It makes no choices itself: callbacks run first in, first out, until each task waits for a request or a timer.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import socket

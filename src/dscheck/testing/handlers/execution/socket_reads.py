@@ -3,8 +3,6 @@
 The relay cannot see such a wait, nor the source line from which a request was sent.
 """
 
-from __future__ import annotations
-
 import socket
 from _thread import get_ident
 from collections.abc import Callable, Iterator

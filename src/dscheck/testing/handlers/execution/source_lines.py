@@ -1,7 +1,5 @@
 """Finds the user's source line behind a request or a wait, below the frames of drivers and ORMs."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterable

@@ -7,8 +7,6 @@ A thread that has begun a short timer will go on by itself, as after `setTimeout
 busy, unless it is *periodic*: it has done that again and again without any input, as some of Java's do.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress

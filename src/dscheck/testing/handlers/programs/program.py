@@ -1,7 +1,5 @@
 """The processes of a user's server or command."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Lists the TCP sockets of processes, from /proc."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

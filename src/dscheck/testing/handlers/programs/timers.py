@@ -1,7 +1,5 @@
 """Reads the timeout of a sleeping thread from the arguments of its system call."""
 
-from __future__ import annotations
-
 import os
 import platform
 import struct

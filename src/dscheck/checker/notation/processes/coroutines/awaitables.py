@@ -1,7 +1,5 @@
 """What a translated `async def` calls, and its coroutines and generators in a form that a state can hold."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

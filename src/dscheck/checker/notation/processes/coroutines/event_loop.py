@@ -1,7 +1,5 @@
 """The tasks and timers of one process, and the helper `run_tasks`, each of whose steps is one turn."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Generator, Iterator
 from functools import partial, reduce

@@ -4,8 +4,6 @@ A search copies objects in every step, and drops a local after its last use. So 
 than in Python, and its effects are lost.
 """
 
-from __future__ import annotations
-
 import ast
 import weakref
 from collections.abc import Iterator

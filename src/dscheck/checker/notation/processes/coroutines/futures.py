@@ -4,8 +4,6 @@ They have no callbacks. A task is ready once the future that it awaits is done. 
 asyncio's classes are refused.
 """
 
-from __future__ import annotations
-
 import asyncio
 from asyncio import CancelledError, InvalidStateError
 from collections.abc import Callable, Generator, Sequence

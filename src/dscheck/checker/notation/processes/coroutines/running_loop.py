@@ -4,8 +4,6 @@ However a function of asyncio is imported or called, it needs a loop, a future o
 These define what is modelled, and refuse every other attribute.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """What a process runs in place of asyncio's `sleep`, `gather` and `wait_for`. No delay has a length."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Generator

@@ -5,8 +5,6 @@ yield x       yield Item(x), which distinguishes it from a pause
 f(x)          adopt(f(x)), unless it is awaited at once: the result may be a coroutine
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from copy import copy

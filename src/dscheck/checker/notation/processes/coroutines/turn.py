@@ -1,7 +1,5 @@
 """The turn that a task is taking, and the reports of what its code uses but dscheck does not model."""
 
-from __future__ import annotations
-
 import sys
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field

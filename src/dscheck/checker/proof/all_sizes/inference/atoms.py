@@ -1,7 +1,5 @@
 """The atoms of lemmas: tests on the expressions about some objects, each as Python and as a term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations, islice, product

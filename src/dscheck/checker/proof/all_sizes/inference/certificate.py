@@ -3,8 +3,6 @@
 Each *obligation* is an SMT-LIB script that must be unsatisfiable. Together they are the certificate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 

@@ -12,8 +12,6 @@ Z3 gives every cell a value, although few of them matter. The variants show whic
 about those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product

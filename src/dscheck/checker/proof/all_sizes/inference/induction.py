@@ -1,7 +1,5 @@
 """Adds and drops lemmas until the invariants are inductive."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ True literals become premises, and false ones conclusions:
     a Vote `m` is in flight, and not m.src.has_voted      all(m.src.has_voted for m in self.in_flight(Vote))
 """
 
-from __future__ import annotations
-
 import keyword
 import re
 from collections.abc import Container, Sequence

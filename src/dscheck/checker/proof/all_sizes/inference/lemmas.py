@@ -4,8 +4,6 @@ An inferred lemma is written as a method first, and that method is then translat
 the printed text is exactly what was proved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The objects that lemmas quantify over, and the Python expressions about them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

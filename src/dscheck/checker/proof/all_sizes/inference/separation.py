@@ -4,8 +4,6 @@ The atoms of a signature are the columns of its rows. They come in *blocks*, one
 objects, so that each atom is evaluated only for the objects that it mentions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations, combinations_with_replacement, product

@@ -3,8 +3,6 @@
 Such integers have one *unit*, as terms and indexes of a log have two. Atoms compare only within a unit.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator

@@ -10,8 +10,6 @@ so a script that is unsatisfiable has no model of any size:
     sum         see sums.py
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Passes SMT-LIB text to Z3, which is many times faster than building terms through its Python classes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, Final

@@ -10,8 +10,6 @@ For S, the sum of a(x), and T, the sum of b(x), over the same sort:
     S and T count nodes, and S + T > N    some node is counted by both
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations_with_replacement
 from typing import Final

@@ -5,8 +5,6 @@ An axis on which the value does not depend may have length 1. Integer variables 
 the result guides a search, and is never a proof.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Mapping, Sequence
 from functools import reduce

@@ -8,8 +8,6 @@ True
 Terms are numbered as they are created. Iterate over a set of them only `in_order`, so that a proof repeats.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 The translation is exact by construction. This comparison is a second defence against a bug in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

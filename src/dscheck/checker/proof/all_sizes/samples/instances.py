@@ -1,7 +1,5 @@
 """Chooses the values of the free parameters for small instances."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import product
 from typing import Final

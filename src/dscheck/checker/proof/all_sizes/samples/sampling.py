@@ -1,7 +1,5 @@
 """Collects reachable states of small instances, by a search and by random walks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from random import Random

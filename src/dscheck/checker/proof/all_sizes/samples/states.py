@@ -1,7 +1,5 @@
 """Converts states of the search, tables and symbolic values into one another."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, product

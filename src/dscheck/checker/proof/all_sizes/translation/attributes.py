@@ -1,7 +1,5 @@
 """Attributes and items."""
 
-from __future__ import annotations
-
 import inspect
 import operator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Converts Python's objects to symbolic values, and back."""
 
-from __future__ import annotations
-
 import inspect
 from enum import Enum, EnumType, Flag
 from types import BuiltinFunctionType, FunctionType, ModuleType, NoneType, UnionType

@@ -1,7 +1,5 @@
 """The methods of sets, dicts and lists."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import combinations

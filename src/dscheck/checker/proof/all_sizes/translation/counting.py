@@ -8,8 +8,6 @@ if Z3 shows that the two agree for all numbers of nodes:
     sum(s.leads for s in servers) <= 1  no two servers lead
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Final, NamedTuple
 

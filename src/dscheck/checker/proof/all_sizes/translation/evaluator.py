@@ -1,7 +1,5 @@
 """`Evaluator`: what the translations of loops, operators and functions need from the interpreter."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from types import CodeType

@@ -7,8 +7,6 @@ A mutable container is used through a `Reference` to the place that holds it, so
 What references cannot express is refused: a container with two holders, or one that has lost its holder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The locals of a call, and the paths on which it has left a block."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from types import CodeType

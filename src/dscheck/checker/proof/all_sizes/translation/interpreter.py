@@ -1,7 +1,5 @@
 """Runs lowered statements and expressions on symbolic values."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Hashable, Mapping, Sequence

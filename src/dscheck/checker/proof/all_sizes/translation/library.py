@@ -1,7 +1,5 @@
 """Python's functions. Each takes the evaluator first. A lazy one returns its items as a list."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import itertools

@@ -11,8 +11,6 @@ whose order is unknown. Two accesses to one root commute if:
 A local that the body assigns is unknown before that assignment, and after the loop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import combinations, product

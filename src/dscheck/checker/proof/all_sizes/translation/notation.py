@@ -1,7 +1,5 @@
 """dscheck's functions: those of `setup`, guards, choices and messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from inspect import getattr_static

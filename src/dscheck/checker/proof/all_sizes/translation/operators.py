@@ -1,7 +1,5 @@
 """Comparisons and arithmetic."""
 
-from __future__ import annotations
-
 import operator
 from enum import Enum
 from itertools import product

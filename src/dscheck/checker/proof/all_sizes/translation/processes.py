@@ -5,8 +5,6 @@ record whose class is a `Site`. The progress of a `for` loop that pauses is the 
 these must be nodes or integers in ascending order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from inspect import isgeneratorfunction

@@ -1,7 +1,5 @@
 """`Unsupported`, and the line that it names."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from typing import Any

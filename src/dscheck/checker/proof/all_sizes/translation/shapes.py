@@ -9,8 +9,6 @@ place in the state before a step:
     a set of records          the entries `e` with s3.has0(e), whose fields are such as s3.member.term(e)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterator, Sequence
 from enum import Enum

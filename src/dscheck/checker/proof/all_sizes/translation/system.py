@@ -4,8 +4,6 @@ The types of variables are inferred. All steps are translated from an arbitrary 
 repeatedly, until none writes a new kind of value. So every reachable state has these shapes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection as Names
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

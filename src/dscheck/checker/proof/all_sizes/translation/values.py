@@ -10,8 +10,6 @@
 The functions here read no memory. `Execution.resolve` first replaces references by their content.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations

@@ -1,7 +1,5 @@
 """The nodes, domains and variables that `setup` declares."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
 from itertools import combinations, product

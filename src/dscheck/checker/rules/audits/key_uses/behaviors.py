@@ -4,8 +4,6 @@ A call observes the orders in its arguments, and no others. So one that gets onl
 in a loop over a dict. Its result has the type that the table declares.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterator
 from contextlib import nullcontext

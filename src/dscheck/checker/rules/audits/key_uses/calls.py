@@ -1,7 +1,5 @@
 """Evaluates calls. The user's functions are inlined, and the arguments of an unknown one escape."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What the methods of built-in containers and strings do to summaries."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import ItemsView, Iterator, KeysView, ValuesView

@@ -4,8 +4,6 @@
 ('lambda a, b: a + b', 'lambda a: a.entry.term')
 """
 
-from __future__ import annotations
-
 import ast
 import operator
 from collections.abc import Callable

@@ -8,8 +8,6 @@ orders, change it, call it, and return it as an `Unknown`, at any time. So each 
 code observes the loops around it (`Heap.escape`). The other effects then need no position in the method.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any, Final

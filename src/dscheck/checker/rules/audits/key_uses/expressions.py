@@ -1,7 +1,5 @@
 """Evaluates expressions on summaries. Both sides of every condition are evaluated."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from abc import ABC, abstractmethod

@@ -6,8 +6,6 @@ If other messages have no entry, `m.entry.term` might raise, and the order would
 that far. But all stored keys are known, so the first operand is evaluated on each, as a loop filter would be.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Callable, Iterator

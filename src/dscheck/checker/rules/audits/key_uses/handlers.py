@@ -5,8 +5,6 @@ see how far the loop has got. So the order of a loop is observed if the loop is 
 exception that is handled. Code that only cleans up, and then lets the exception pass, changes nothing.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from contextlib import contextmanager, nullcontext, suppress

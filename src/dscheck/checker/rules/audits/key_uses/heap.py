@@ -3,8 +3,6 @@
 All of this only grows. So the method is interpreted again until `growth` stays the same.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import OrderedDict, defaultdict
 from collections.abc import Hashable, ItemsView, Iterable, Iterator, KeysView, ValuesView

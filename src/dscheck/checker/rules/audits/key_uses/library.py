@@ -4,8 +4,6 @@ A function has a rule here if that computes more than its row in the table of Py
 Functions are recognised by their identity, so neither an alias nor a shadowed name misleads it.
 """
 
-from __future__ import annotations
-
 import ast
 import logging
 import math

@@ -8,8 +8,6 @@
 Two accesses to one part commute if both read it, or if both have the same *mode*, other than ORDERED.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator

@@ -6,8 +6,6 @@
 Names are not resolved: `x.open` stands for every variable of that name.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from functools import lru_cache

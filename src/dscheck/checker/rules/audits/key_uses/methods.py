@@ -1,7 +1,5 @@
 """Lists the methods of a model, and interprets one on all the arguments that it gets."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from types import FunctionType

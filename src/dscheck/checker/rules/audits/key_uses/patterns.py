@@ -1,7 +1,5 @@
 """Executes `match`."""
 
-from __future__ import annotations
-
 import ast
 from functools import partial
 

@@ -3,8 +3,6 @@
 An order matters if a method observes it, or copies it to a dict whose order matters or is in the state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Set
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple

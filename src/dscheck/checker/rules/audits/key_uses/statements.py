@@ -1,7 +1,5 @@
 """Executes statements and comprehensions on summaries."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

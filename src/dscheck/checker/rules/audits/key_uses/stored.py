@@ -1,7 +1,5 @@
 """Summaries of the objects that exist before a method runs: stored values, messages and constants."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress

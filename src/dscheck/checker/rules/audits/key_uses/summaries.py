@@ -3,8 +3,6 @@
 The objects are either those at one position of a variable or constant, or those that one expression creates.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable, ItemsView, Iterable, Iterator, KeysView, Sequence, ValuesView
 from dataclasses import dataclass, is_dataclass

@@ -1,7 +1,5 @@
 """What the syntax of a function shows about its locals."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

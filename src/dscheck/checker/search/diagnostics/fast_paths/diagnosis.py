@@ -3,8 +3,6 @@
 The code that finds them is imported only for a slow or profiled search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar

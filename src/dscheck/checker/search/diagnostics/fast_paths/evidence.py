@@ -1,7 +1,5 @@
 """What the searches of one call of `explore` leave behind for the diagnosis. It is cheap to collect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from traceback import walk_tb

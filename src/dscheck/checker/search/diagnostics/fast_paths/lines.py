@@ -1,7 +1,5 @@
 """Finds the line in a model's source that has caused a loss. These are guesses, and only select a message."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Callable, Container, Iterable, Iterator

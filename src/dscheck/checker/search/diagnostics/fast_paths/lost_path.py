@@ -1,7 +1,5 @@
 """`LostPath`: a fast path that a search has lost, and how to regain it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import PurePath

@@ -5,8 +5,6 @@ most, and the line that reads it. This module asks why that variable was not rea
 the runs were not compiled. A method that simply needs all that it reads has lost nothing.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ If the state of a service causes most runs of a method, only a smaller design he
 model may keep the search from merging local steps; see rules/reduction/local_steps.py.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the fast paths that a search has lost as a whole, and then asks methods.py for the others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING

@@ -13,8 +13,6 @@ Unused columns whose headers suggest nothing are left to `histories/unused_colum
 mask of the rows that invoke an operation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 

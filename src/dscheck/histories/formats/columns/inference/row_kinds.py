@@ -9,8 +9,6 @@ return of one, so it gets the role `event`. Likewise, the cells show whether ids
 group rows into transactions. After that, the roles alone decide the kind of row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from enum import Enum, auto

@@ -13,8 +13,6 @@ questions are raised together.
 If a user's mapping function made the table, all roles are given, and little is inferred.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final

@@ -9,8 +9,6 @@ as a column `If-Match` for the role `if_match`. The reader of such a column take
 4. `use` notes that the column was understood.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

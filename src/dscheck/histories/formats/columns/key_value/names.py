@@ -6,8 +6,6 @@
 These are only candidates. Other modules decide by the cells whether a column really has the role.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

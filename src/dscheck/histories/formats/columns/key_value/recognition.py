@@ -9,8 +9,6 @@ other. It then collects the details that those operations lack: that the write h
 and succeeded, and that both calls saw version `e1`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple

@@ -9,8 +9,6 @@ says something about the state, and so can be checked. It may show in the reply,
 errors. In the second case, `treat_as_result` makes the operation ok.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import numpy as np

@@ -7,8 +7,6 @@
 The delete gets the result `{"count": 1, "previous": {"value": "b"}}`.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import numpy as np

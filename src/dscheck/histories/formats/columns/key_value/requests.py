@@ -9,8 +9,6 @@ Each `read_` function raises HistoryError if the cells do not fit the role. It a
 named the column.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

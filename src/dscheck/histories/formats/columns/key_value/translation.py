@@ -9,8 +9,6 @@ since it may explain a violation, and one with doubts stricter. If some details 
 reading without them is added.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from functools import partial

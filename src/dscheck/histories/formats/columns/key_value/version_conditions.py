@@ -7,8 +7,6 @@
 On the right is the argument that each write gets.
 """
 
-from __future__ import annotations
-
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
 from dscheck.histories.formats.columns.key_value.log import Log

@@ -8,8 +8,6 @@ An opaque version, such as an ETag, may fall. But if the user expects these numb
 the log has a violation that the check would not see.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -11,8 +11,6 @@ saw. The store revision counts the writes to all keys. Most cells must fit a pat
 others may be the bugs to find.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

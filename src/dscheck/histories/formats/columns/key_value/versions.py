@@ -11,8 +11,6 @@ numbers of writes to other keys, a column `revision` is that of the whole store.
 column, its cells must show what it is.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import numpy as np

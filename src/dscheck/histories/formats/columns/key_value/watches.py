@@ -7,8 +7,6 @@ Each such row is one event. It becomes an operation whose result is a list of `e
 at revision 5. `read_events` runs last, since it moves the row's other result fields into the event.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

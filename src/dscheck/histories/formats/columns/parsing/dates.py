@@ -9,8 +9,6 @@ Only the order of the times matters to a check. So a missing date, year or time 
 change that order, and is an error otherwise. Each single date is parsed by `common/dates.py`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -13,8 +13,6 @@ A time is taken to be rounded down, so the true one is less than one resolution 
 by one resolution in either direction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property

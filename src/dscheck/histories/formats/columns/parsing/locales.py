@@ -10,8 +10,6 @@ Afterwards each time is plain: a number with at most a decimal point, or an ISO 
 the units of the times are inferred.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field

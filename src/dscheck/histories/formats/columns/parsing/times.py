@@ -11,8 +11,6 @@ A unit comes from the header or an option. Otherwise a Unix time reveals it by i
 Other numbers get a default unit. That is harmless as long as times are only compared with each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from decimal import Decimal

@@ -12,8 +12,6 @@ resulting `Syntax` then parses and encodes each column.
 `cells.codes` are indices into a column's distinct cells, and not value codes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ The separator may be a comma, a semicolon, a tab or a bar. Whitespace is signifi
 separators if the header has one after each of its separators.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterator, Mapping
 from pathlib import Path

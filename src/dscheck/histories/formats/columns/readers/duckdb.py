@@ -1,7 +1,5 @@
 """Read a table of a DuckDB file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

@@ -11,8 +11,6 @@ Go writes every field of a struct, also those that a function does not set. Thes
 What a field is taken to mean is listed as a guess. A flag that the user names is left as it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 

@@ -6,8 +6,6 @@
 Each field is a column.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """The Parquet format. Roles are assigned as for CSV, and times may be Parquet timestamps."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

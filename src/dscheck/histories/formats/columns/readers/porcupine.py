@@ -16,8 +16,6 @@ is Porcupine's:
 * Go writes only exported fields. If every output is `{}`, the results are probably missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from decimal import Decimal

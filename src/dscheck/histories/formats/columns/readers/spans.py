@@ -15,8 +15,6 @@ The function defaults to the span's name.
 `History.line` is the number of the span in the file, from 1.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The xlsx format: a sheet whose cells are read like those of CSV."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

@@ -11,8 +11,6 @@ ids. So the first and the last row make one operation. Bob's call never returns,
 Without an event column, the first row of each id is the call.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

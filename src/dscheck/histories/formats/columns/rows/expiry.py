@@ -14,8 +14,6 @@ verdict undecided.
 A lifetime is a parsed time to live, in nanoseconds, or NEVER for no expiry.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final

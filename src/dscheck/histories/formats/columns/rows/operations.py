@@ -8,8 +8,6 @@
 The first write is ok. The second is indeterminate, so its end is dropped. The read is ok, and returns nil.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -11,8 +11,6 @@ keeps the wide intervals from hiding a violation.
 `ann` and `ann#2` are called the sessions of the original process.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from functools import partial

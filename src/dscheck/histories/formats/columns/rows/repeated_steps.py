@@ -1,7 +1,5 @@
 """Compare the column of micro-operations with other cells that list them too, which no checker reads."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from dscheck.common.errors import DscheckError

@@ -12,8 +12,6 @@ none, so its outcome is unknown. In a table without markers, the statuses of the
 Each row has an outcome, or None if it has no status, and each transaction gets one from those of its rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Word the option `outcomes` that settles an ambiguous status, such as `--outcomes 409=fail`."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -8,8 +8,6 @@ By its `Status`, the second write had no effect. But the unused column `note` sh
 may have taken effect. The row's `Evidence` has both.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial

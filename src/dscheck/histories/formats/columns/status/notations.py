@@ -8,8 +8,6 @@
 Either 0 or 1 could mean success. But a read that returned a value has certainly succeeded, so here it is 0.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

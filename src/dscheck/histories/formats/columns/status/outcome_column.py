@@ -9,8 +9,6 @@
 second row is UNKNOWN, and the others are OK.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -12,8 +12,6 @@ A rejection (`Status.REJECTED`), such as 409 or "aborted", is less: it says only
 effect.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final

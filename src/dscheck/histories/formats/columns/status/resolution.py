@@ -10,8 +10,6 @@ most, so a violation under it is a violation under all. The literal one takes th
 the write failed. The verdict is "holds" only if the history passes under that reading too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

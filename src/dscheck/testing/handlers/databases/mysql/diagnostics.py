@@ -1,7 +1,5 @@
 """Gives a client the row count and the warnings of its statement, which a hidden commit has cleared."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final

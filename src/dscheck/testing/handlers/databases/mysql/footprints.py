@@ -5,8 +5,6 @@ can only begin at objects whose names it contains. From there, the server's defi
 through views, triggers, routines, defaults and foreign keys.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple

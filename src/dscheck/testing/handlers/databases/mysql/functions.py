@@ -7,8 +7,6 @@ not declare that, nor which words are functions. So each word before a parenthes
 ['binlog_gtid_pos']
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

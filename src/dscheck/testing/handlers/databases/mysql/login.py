@@ -4,8 +4,6 @@ The relay offers no capability that changes the format of later packets, so it c
 over a connection that PyMySQL has opened.
 """
 
-from __future__ import annotations
-
 import struct
 from enum import IntFlag
 from hashlib import sha1, sha256

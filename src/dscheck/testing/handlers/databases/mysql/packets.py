@@ -1,7 +1,5 @@
 """The framing and the integers of MySQL's protocol."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Finds the end of a reply, and its result. A reply may pause after any row, to wait for a lock."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Final
 

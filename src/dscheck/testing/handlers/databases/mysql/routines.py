@@ -1,7 +1,5 @@
 """Adds pauses to stored routines, and lets a session pass them. The list of sessions shows who is at one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from itertools import pairwise

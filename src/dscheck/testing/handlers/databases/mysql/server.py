@@ -1,7 +1,5 @@
 """A new database, and a new account that can reach no other. So the server itself confines the clients."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, closing, suppress
 from importlib.util import find_spec

@@ -4,8 +4,6 @@ Others can run between a statement and its automatic commit. So it gets a hidden
 gets its reply after the commit. They can also run after the commit with which a definition begins.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections import deque

@@ -7,8 +7,6 @@ A deleted row stays in InnoDB's indexes until a background thread purges it, and
 statements block. So tables are emptied by TRUNCATE, and an open read view delays purging during a schedule.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import dataclass, field

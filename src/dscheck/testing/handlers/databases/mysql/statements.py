@@ -1,7 +1,5 @@
 """What the text of a statement says. One that is not recognised is a step, and counts as a write."""
 
-from __future__ import annotations
-
 import re
 from math import inf
 from typing import Final, NamedTuple

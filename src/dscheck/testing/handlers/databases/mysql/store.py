@@ -1,7 +1,5 @@
 """A database on a private server of MySQL or MariaDB, or on a user's."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack
 

@@ -1,7 +1,5 @@
 """Decodes parameters and rows into SQL literals, for reports."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple

@@ -5,8 +5,6 @@ deadlock has run. And it is listed as waiting for a table or a named lock until 
 tables `innodb_trx` and `innodb_lock_waits` are of no use, since they are cached for 0.1 s.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from time import monotonic

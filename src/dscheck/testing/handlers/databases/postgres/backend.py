@@ -1,7 +1,5 @@
 """A connection to the server, with at most one batch of messages in progress."""
 
-from __future__ import annotations
-
 import select
 import socket
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds out from the server which backends are blocked, and which are in a deadlock."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -5,8 +5,6 @@ too. In the extended protocol, the commit is the client's Sync. A simple query g
 `COMMIT`, if these do not change its meaning. A routine that commits has a pause after its last write instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Sequence
 from functools import partial

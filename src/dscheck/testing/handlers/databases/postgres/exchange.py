@@ -5,8 +5,6 @@ the statement, and replaces the error. The victim of a deadlock is the statement
 it is when the others have waited for longer than `deadlock_timeout`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from math import inf

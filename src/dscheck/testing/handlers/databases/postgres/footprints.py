@@ -11,8 +11,6 @@ footprint, its data and its locks:
     COMMIT                          writes those locks, and the data of the changed tables
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Set
 from typing import Final, NamedTuple

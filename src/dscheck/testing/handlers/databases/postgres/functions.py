@@ -8,8 +8,6 @@ A function is harmless if it uses only its arguments, its session, the clock, ra
 a statement can only begin at the names in it, and from there the definitions lead to all others.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

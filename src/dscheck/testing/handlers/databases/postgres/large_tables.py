@@ -4,8 +4,6 @@ A restored row gets another place, so a query without `ORDER BY` may give anothe
 therefore has the whole table rewritten before its serial runs, and before it confirms a failure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import compress
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """The messages of version 3.0 of the protocol: https://www.postgresql.org/docs/current/protocol.html."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 

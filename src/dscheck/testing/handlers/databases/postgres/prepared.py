@@ -1,7 +1,5 @@
 """A client's prepared statements and portals, as its messages of the extended protocol define them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Adds pauses to PL/pgSQL, and lets a backend pass them. A pause announces itself with a notice."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

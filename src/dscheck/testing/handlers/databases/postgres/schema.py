@@ -1,7 +1,5 @@
 """The objects that the user has defined. New ones can be dropped, but other changes are only detected."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Final, NamedTuple

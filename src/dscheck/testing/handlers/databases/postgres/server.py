@@ -4,8 +4,6 @@ libpq logs in, so that its URLs, variables, password files and methods all work.
 socket, which is why it cannot be encrypted. A new backend costs several milliseconds, so they are reused.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -1,7 +1,5 @@
 """A client's connection to the relay: it either logs in, or cancels the request of another."""
 
-from __future__ import annotations
-
 from secrets import compare_digest, token_bytes
 from typing import Final
 

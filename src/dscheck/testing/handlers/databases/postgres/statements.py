@@ -1,7 +1,5 @@
 """Splits SQL into statements, and classifies them by their keywords. One that is not recognised is a step."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence, Set
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A database of dscheck's own, on a private PostgreSQL server or on the user's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import count

@@ -4,8 +4,6 @@ A changed table is truncated and filled again. `DELETE` would be faster, but wou
 so that a query without `ORDER BY` would not repeat. Only `large_tables` accept that.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Sequence

@@ -4,8 +4,6 @@
 snapshot. So the transaction is restarted just before its first step, as if the client had only then begun it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.testing.handlers.databases.postgres.backend import Backend

@@ -1,7 +1,5 @@
 """Shows parameters and results as SQL literals, from the text format or the binary one."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ that a client sends is moved back, and one that it receives is moved forward. Sc
 written in Lua, and a single command that has a time runs as a script.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

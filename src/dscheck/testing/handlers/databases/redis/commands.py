@@ -1,7 +1,5 @@
 """Which commands are steps or can block, and their text in reports."""
 
-from __future__ import annotations
-
 import re
 from hashlib import sha1
 from math import inf

@@ -1,7 +1,5 @@
 """Asks Redis which keys a command uses, and whether it only reads them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from dscheck.common.errors import DscheckError

@@ -3,8 +3,6 @@
 All databases of a server share its channels, so those get a prefix that the clients do not see.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Saves, reads and ages the keys of some numbered databases. Each is one script, to save round trips."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The commands whose effects dscheck knows. Any other may use any key, and may start a timer."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

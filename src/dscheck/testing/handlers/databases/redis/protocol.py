@@ -1,7 +1,5 @@
 """Take messages from a connection to Redis together with their bytes, which the relay passes on."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple

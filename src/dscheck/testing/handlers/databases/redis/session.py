@@ -1,7 +1,5 @@
 """Serves one client of Redis, with a connection of its own to the server."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing, nullcontext
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A private Redis server, or one numbered database of a user's server."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, closing, suppress
 from functools import partial

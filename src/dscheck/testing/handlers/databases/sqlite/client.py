@@ -1,7 +1,5 @@
 """Runs the statements of one connection as steps."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -4,8 +4,6 @@ A user's own class gets ours as its last base, so its calls of `super()` arrive 
 with two underscores, to differ from those of that class.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections import deque
 from collections.abc import Callable

@@ -4,8 +4,6 @@ All writers need the one lock of the file. A reader needs it only if it keeps it
 which the store notices.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from itertools import count

@@ -1,7 +1,5 @@
 """Replaces `sqlite3.connect` in all modules, and refuses any other way to open an intercepted file."""
 
-from __future__ import annotations
-
 import os
 import sqlite3
 import sys

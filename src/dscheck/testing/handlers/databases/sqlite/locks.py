@@ -9,8 +9,6 @@ lock is free. A second connection, the probe, finds out which lock that is. SQLi
     to commit (not in WAL mode)     readers       waits, and holds a PENDING lock, which stops new readers
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Splits and classifies SQLite's statements, and formats their parameters and rows for the report."""
 
-from __future__ import annotations
-
 import re
 import reprlib
 import sqlite3

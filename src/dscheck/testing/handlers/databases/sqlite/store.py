@@ -1,7 +1,5 @@
 """An SQLite database in a temporary file. With a URL, it begins as a copy of the user's file."""
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Reads all tables of an SQLite database, and finds the columns that hold rowids."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from dataclasses import dataclass
