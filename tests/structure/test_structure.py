@@ -52,7 +52,7 @@ LAYERS = [
     ["dscheck.simulation.execution"],
     ["dscheck.simulation.verdict"],
     ["dscheck.simulation.search", "dscheck.simulation.servers"],
-    ["dscheck.simulation.crash"],
+    ["dscheck.simulation.crash", "dscheck.simulation.saved_run", "dscheck.simulation.replay"],
     ["dscheck.checker.notation"],
     ["dscheck.checker.catalogue"],
     ["dscheck.checker.rules"],

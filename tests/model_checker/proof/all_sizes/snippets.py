@@ -16,11 +16,11 @@ from typing import Any, NamedTuple
 
 from dscheck import Model, ModelError
 from dscheck.checker.proof.all_sizes.logic.terms import term_table
+from dscheck.checker.proof.all_sizes.logic.work import Work
 from dscheck.checker.proof.all_sizes.samples.comparison import Comparison, compare_steps
 from dscheck.checker.proof.all_sizes.samples.sampling import Encoded, Sampler
 from dscheck.checker.proof.all_sizes.samples.states import tabulate
 from dscheck.checker.proof.all_sizes.translation.system import TransitionSystem
-from dscheck.checker.proof.all_sizes.work import Work
 from dscheck.checker.rules.audits.surroundings import run_precisely
 from model_checker.notation.sources import load
 

@@ -36,8 +36,8 @@ from dscheck.checker.proof.all_sizes.logic.terms import (
     term_table,
     variable,
 )
+from dscheck.checker.proof.all_sizes.logic.work import Work
 from dscheck.checker.proof.all_sizes.translation.loops import find_least
-from dscheck.checker.proof.all_sizes.work import Work
 from model_checker.proof.all_sizes.snippets import load_snippet, translate
 from support.sampling import scale_count
 

@@ -5,7 +5,6 @@
     coverage.py       finds the values that a proof covers
     description.py    turns the outcome into text
     result.py         `Inference`, the outcome
-    work.py           the limit of the work
 
     logic/            terms, SMT-LIB, and evaluation in many states at once
     translation/      from the model's Python to a transition system

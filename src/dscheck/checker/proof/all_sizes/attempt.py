@@ -24,6 +24,7 @@ from dscheck.checker.proof.all_sizes.inference.lemmas import Invariant, translat
 from dscheck.checker.proof.all_sizes.inference.separation import Sample
 from dscheck.checker.proof.all_sizes.logic.tables import Tables, TooLarge
 from dscheck.checker.proof.all_sizes.logic.terms import TRUE
+from dscheck.checker.proof.all_sizes.logic.work import OutOfWork, Work
 from dscheck.checker.proof.all_sizes.result import Inference
 from dscheck.checker.proof.all_sizes.samples.comparison import compare_steps
 from dscheck.checker.proof.all_sizes.samples.instances import (
@@ -34,7 +35,6 @@ from dscheck.checker.proof.all_sizes.samples.instances import (
 from dscheck.checker.proof.all_sizes.samples.sampling import Sampler
 from dscheck.checker.proof.all_sizes.translation.refusal import Unsupported
 from dscheck.checker.proof.all_sizes.translation.system import TransitionSystem
-from dscheck.checker.proof.all_sizes.work import OutOfWork, Work
 from dscheck.checker.rules.audits.surroundings import run_precisely
 
 if TYPE_CHECKING:

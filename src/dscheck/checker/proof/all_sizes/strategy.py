@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.notation.source import format_line
 from dscheck.checker.proof.all_sizes.attempt import Attempt
 from dscheck.checker.proof.all_sizes.logic.terms import term_table
+from dscheck.checker.proof.all_sizes.logic.work import SECOND, OutOfWork, Work
 from dscheck.checker.proof.all_sizes.result import Inference, OtherViolation, list_numbers
 from dscheck.checker.proof.all_sizes.samples.sampling import Violated
 from dscheck.checker.proof.all_sizes.translation.refusal import Unsupported
-from dscheck.checker.proof.all_sizes.work import SECOND, OutOfWork, Work
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:

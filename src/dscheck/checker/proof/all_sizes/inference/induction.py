@@ -13,9 +13,9 @@ from dscheck.checker.proof.all_sizes.inference.lemmas import Invariant, translat
 from dscheck.checker.proof.all_sizes.inference.separation import Sample, Separator
 from dscheck.checker.proof.all_sizes.logic.solver import TextSolver
 from dscheck.checker.proof.all_sizes.logic.terms import FALSE
+from dscheck.checker.proof.all_sizes.logic.work import OutOfWork
 from dscheck.checker.proof.all_sizes.samples.instances import find_size
 from dscheck.checker.proof.all_sizes.translation.refusal import Unsupported
-from dscheck.checker.proof.all_sizes.work import OutOfWork
 
 if TYPE_CHECKING:
     from dscheck.checker.proof.all_sizes.inference.atoms import Grammar

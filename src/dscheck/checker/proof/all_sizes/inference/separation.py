@@ -14,7 +14,7 @@ import numpy as np
 from dscheck._engine import BitRows
 from dscheck.checker.proof.all_sizes.inference.atoms import HEAVY, Atom, Grammar, Signature
 from dscheck.checker.proof.all_sizes.logic.tables import Array, Tables
-from dscheck.checker.proof.all_sizes.work import Work
+from dscheck.checker.proof.all_sizes.logic.work import Work
 
 _MAX_COST: Final = 8
 _MAX_LITERALS: Final = 6

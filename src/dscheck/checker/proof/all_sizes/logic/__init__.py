@@ -3,6 +3,7 @@
     terms.py      sorts and terms, with constructors that simplify
     smtlib.py     writes terms as SMT-LIB
     sums.py       the axioms of sums over a sort of unknown size
+    work.py       the limit of a proof's work
     solver.py     passes SMT-LIB to Z3
     tables.py     evaluates terms in many states at once
 

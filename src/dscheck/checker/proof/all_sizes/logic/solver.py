@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import z3
 
-from dscheck.checker.proof.all_sizes.work import SECOND, Work
+from dscheck.checker.proof.all_sizes.logic.work import SECOND, Work
 from dscheck.checker.proof.solving import Context, ProofAborted
 
 _STEPS_PER_SECOND: Final = 2_500_000

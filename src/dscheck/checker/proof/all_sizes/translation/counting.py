@@ -46,6 +46,7 @@ from dscheck.checker.proof.all_sizes.logic.terms import (
     symbol,
     variable,
 )
+from dscheck.checker.proof.all_sizes.logic.work import Work
 from dscheck.checker.proof.all_sizes.translation.refusal import Unsupported
 from dscheck.checker.proof.all_sizes.translation.values import (
     SETS,
@@ -62,7 +63,6 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     require_one_type,
 )
 from dscheck.checker.proof.all_sizes.translation.world import World
-from dscheck.checker.proof.all_sizes.work import Work
 
 _SECONDS_PER_QUERY: Final = 0.05
 

@@ -12,6 +12,7 @@ from dscheck.checker.proof.all_sizes.logic.terms import (
     Term,
     given,
 )
+from dscheck.checker.proof.all_sizes.logic.work import Work
 from dscheck.checker.proof.all_sizes.translation.execution import Access, Execution, Mode, View
 from dscheck.checker.proof.all_sizes.translation.frames import (
     Closure,
@@ -29,7 +30,6 @@ from dscheck.checker.proof.all_sizes.translation.values import (
     truth,
 )
 from dscheck.checker.proof.all_sizes.translation.world import StateVariable, World
-from dscheck.checker.proof.all_sizes.work import Work
 from dscheck.checker.rules.compiler.code import Function, Locations, Node
 from dscheck.checker.rules.compiler.lowering import lower_function, lower_generator_call
 from dscheck.checker.rules.compiler.objects import lower_constructor

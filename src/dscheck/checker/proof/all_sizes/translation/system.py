@@ -35,6 +35,7 @@ from dscheck.checker.proof.all_sizes.logic.terms import (
     neg,
     symbol,
 )
+from dscheck.checker.proof.all_sizes.logic.work import Work
 from dscheck.checker.proof.all_sizes.translation import notation, processes
 from dscheck.checker.proof.all_sizes.translation.constants import lift
 from dscheck.checker.proof.all_sizes.translation.evaluator import Program
@@ -65,7 +66,6 @@ from dscheck.checker.proof.all_sizes.translation.world import (
     list_any_of,
     multiply,
 )
-from dscheck.checker.proof.all_sizes.work import Work
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.marks import Declared
