@@ -144,7 +144,7 @@ def mutate(
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
     request = MutationRequest(
-        properties=properties,
+        properties=collect_names(properties),
         deadlock=deadlock,
         audit=audit,
         accept=parse_accepted(accept),
@@ -163,7 +163,7 @@ def mutate(
     )
     start = monotonic()
     instance = resolve_model(model, params, mutate)
-    options = request.search_options | {"properties": collect_names(properties)}
+    options = request.search_options
     build_request(type(instance), options)  # refuses conflicting options before a cluster starts
     if cluster is not None:
         require_importable(type(instance))

@@ -162,7 +162,7 @@ def find_renamed_methods(model: Model) -> Iterator[Doubt]:
     It counts even if it is marked or called, since the catalogue's own code uses the current name.
     """
     for cls in dict.fromkeys(map(type, (model, *model.layout.nodes))):
-        namespaces = [vars(base) for base in filter(is_user_class, cls.__mro__)]
+        namespaces = [dict(vars(base)) for base in filter(is_user_class, cls.__mro__)]
         if namespaces and cls is type(model):
             namespaces.append({name: value for name, value in vars(model).items() if callable(value)})
         for name in dict.fromkeys(name for members in namespaces for name in members):

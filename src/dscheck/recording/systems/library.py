@@ -2,7 +2,7 @@
 
 import subprocess
 from abc import abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Set
 from contextlib import closing, suppress
 from functools import partial
 from itertools import repeat
@@ -82,6 +82,8 @@ class LibrarySystem(CommandSystem):
     initial_size: ClassVar[int | None] = None
     """The number of nodes that start at first, if a `step` starts the others; by default all."""
     _simulated_driver = ""  # it never matches `driver`, so a simulation uses the client program
+    _derived: ClassVar[Set[str]] = frozenset()
+    """The attributes that `_derive` has set in this class."""
     _direct_accesses: DirectAccesses | None = None
     nodes: Sequence[Node]
     """All nodes, with the addresses at which the others reach them."""

@@ -49,7 +49,7 @@ _OPERATORS: Final = {
 _UNARY: Final = (NodeOp.NOT, NodeOp.NEGATIVE, NodeOp.POSITIVE, NodeOp.INVERT)
 
 
-def find_operation(function: object) -> tuple[str, int] | None:
+def find_operation(function: object) -> tuple[NodeOp, int] | None:
     """Return the operation that a function of `operator` is, and the number of its operands."""
     op = next((op for name, op in _OPERATORS.items() if function is getattr(operator, name)), None)
     return None if op is None else (op, 1 if op in _UNARY else 2)

@@ -10,9 +10,9 @@ rest is excluded by `subset.can_run`, which examines the source.
 """
 
 from dataclasses import dataclass, field
-from typing import Any, Final, NamedTuple, NoReturn
+from typing import Any, Final, NamedTuple, NoReturn, cast
 
-from dscheck.specifications.specification import REFUSED, UNKNOWN, Specification
+from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, Specification
 
 _SINGLETONS: Final = (None, True, False, UNKNOWN, REFUSED)
 _MAX_QUESTIONS: Final = 4
@@ -93,7 +93,7 @@ def list_paths(
     for given in pending:  # it grows
         call = _SymbolicCall(function, argument, result, given)
         try:
-            after = specification.step(state, call)
+            after = specification.step(state, cast(Call, call))
         except Exception as error:
             raise NotSymbolicError from error
         if after is not REFUSED:
