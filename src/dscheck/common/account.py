@@ -357,8 +357,10 @@ class Account:
     @classmethod
     def from_json(cls, data: Any) -> Account:
         """Rebuild an account from all or some fields of `to_json`.  Raises ValueError for other data."""
+        from dscheck.common.migration import migrate_account  # most commands read no stored account
+
         try:
-            data = _migrate(data)
+            data = migrate_account(data)
             account = cls(
                 guesses=tuple(Guess(**one) for one in data.get("guesses", ())),
                 left_out=tuple(Omission(**one) for one in data.get("left_out", ())),
@@ -374,12 +376,3 @@ class Account:
         except (AttributeError, TypeError, ValueError) as error:
             raise ValueError(f"the account is malformed: {error}") from error
         return account
-
-
-def _migrate(data: Any) -> Any:
-    """Up to 0.9.0, a stored account has no names, and may have warnings. Any of those may hide a fault."""
-    warnings = [{"reason": text, "name": "stored-warning"} for text in data.get("warnings", ())]
-    return data | {
-        "left_out": [{"name": "stored-omission"} | one for one in data.get("left_out", ())],
-        "untested": [{"name": "stored-doubt"} | one for one in data.get("untested", ())] + warnings,
-    }

@@ -80,6 +80,15 @@ def rename_label(label: str, renames: Renames) -> str:
     return rename_classes(re.sub(r"\A\w+", lambda word: renames.get(word[0], word[0]), label), renames)
 
 
+def migrate_account(data: Any) -> Any:
+    """Up to 0.9.0, a stored account has no names, and may have warnings. Any of those may hide a fault."""
+    warnings = [{"reason": text, "name": "stored-warning"} for text in data.get("warnings", ())]
+    return data | {
+        "left_out": [{"name": "stored-omission"} | one for one in data.get("left_out", ())],
+        "untested": [{"name": "stored-doubt"} | one for one in data.get("untested", ())] + warnings,
+    }
+
+
 def migrate_result(saved: Mapping[str, Any], model: type | None = None) -> Mapping[str, Any]:
     """Return a saved result in today's form. Without `model`, that is the model which the result names."""
     if not _is_old(saved.get("dscheck")):

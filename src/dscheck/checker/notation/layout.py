@@ -608,6 +608,6 @@ def _check_initial(context: str, initial: Iterable[Any], elements: Sequence[Any]
 def _list_limits(annotation: Any) -> tuple[Any, ...]:
     """Return the type arguments that limit a set's elements, or a table's listed keys.
 
-    Behind an alias there are none, so that a model that earlier releases accepted is not refused.
+    Behind an alias there are none.
     """
     return get_args(annotation) if unwrap(annotation) is annotation else ()

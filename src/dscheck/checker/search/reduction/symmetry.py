@@ -101,7 +101,7 @@ class SymmetryReduction:
         self._is_required = request.symmetry == "on"
         layout = system.model.layout
         self._may_give_up = bool(layout.processes) and layout.precision.keeps_all_orders
-        """Release 0.6.0 reduced some such models, whose loops now need a precision that rules it out."""
+        """Whether a loop has ruled the reduction out. The search then goes on, even if it was required."""
         self._refused: list[str] = []
         self.asymmetric: Instance | None = None
         """The latest step or property that has shown an asymmetry."""
