@@ -46,7 +46,7 @@ def report_run(history: History, datatype: str, account: Account) -> list[LevelR
 def _question(result: LevelResult, events: Sequence[Finding | NodeFailure], doubt: Doubt) -> LevelResult:
     seen = "; ".join(event.sentence.partition("\n")[0] for event in events)
     question = f"{seen}, but {doubt.reason}"
-    remedy = f"if that is not the cause, {format_option('accept', doubt.name)} makes this a violation"
+    remedy = f"with {format_option('accept', doubt.name)}, the failure is reported in full, as a violation"
     undecided = undecided_if_violated(result, f"{question}; {remedy}")
     return replace(undecided, question=question, question_remedy=remedy)
 

@@ -381,13 +381,17 @@ def describe_denied_writes(servers: Sequence[Server]) -> list[str]:
     return list(dict.fromkeys(filter(None, map(Server._describe_denied_write, servers))))
 
 
-def doubt_missing_packages(servers: Sequence[Server]) -> Iterator[Doubt]:
-    """Yield a doubt for each server that has failed for lack of a package, whether it restarts or not."""
+def doubt_missing_packages(servers: Sequence[Server], *, has_finding: bool) -> Iterator[Doubt]:
+    """Yield a doubt for each server that has failed for lack of a package, whether it restarts or not.
+
+    A finding may end the run before the exit that caused it is noticed, so then the log alone decides.
+    """
     for server in servers:
         name = server._role_options.node_name or server._log.stem
         if not server._log.is_file():
             continue
-        if server.describe_failure() and (doubt := doubt_missing_package(name, server.read_log())):
+        may_have_failed = has_finding or server.describe_failure()
+        if may_have_failed and (doubt := doubt_missing_package(name, server.read_log())):
             yield doubt
         elif server._role_options.restarts:
             yield from doubt_missing_code(name, server.read_log())

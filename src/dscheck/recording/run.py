@@ -406,7 +406,9 @@ class Run:
         finally:
             failures = nodes.collect_failures(self._redact)
             denials = list(map(self._redact, describe_denied_writes(database.servers)))
-            setup_doubts = list(doubt_missing_packages(database.servers))
+            setup_doubts = list(
+                doubt_missing_packages(database.servers, has_finding=bool(findings or failures))
+            )
             if denials and (failures or findings):
                 setup_doubts.append(Doubt(denials.pop(0), name=DENIED_WRITE))
             was_cut_short = bool(findings or inconclusive)

@@ -454,6 +454,29 @@ def test_failures_that_the_setup_may_explain_are_kept_and_never_pass(record, err
     expect(dscheck("verify", "run", "--allow-vacuous"), 1, "other exited with status 7")
 
 
+FAILED_ASSERTION = """
+def act(self, client):
+    assert client.run("generate") < 0, "a negative ticket"
+
+Visitors.act = act
+"""
+
+
+@pytest.mark.slow
+def test_a_failed_assertion_and_a_failed_node_are_both_explained(record):
+    code = "import os\n" + TWO_EXITS.format(lacking="sleep 0.3; exit 1") + FAILED_ASSERTION
+    expect(record(*REAL, code=code, name="More"), 1)
+    expect(dscheck("verify", "run"), 1, "a negative ticket", "other exited with status 7")
+
+
+@pytest.mark.slow
+def test_a_missing_package_counts_before_its_exit_is_noticed(record):
+    script = "echo \"ModuleNotFoundError: No module named 'celery'\"; exec sleep 1000"
+    wait = WAIT_FOR_EXIT.replace("exited with", "celery")
+    code = add_role(f"Role(['sh', '-c', {script!r}])") + wait + FAILED_ASSERTION
+    expect(record(*REAL, code=code, name="More"), 3, "extra lacks a package", "a negative ticket")
+
+
 @pytest.mark.slow
 @supervised
 @both_modes

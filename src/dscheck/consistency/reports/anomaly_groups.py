@@ -50,7 +50,8 @@ class AnomalyGroup:
         """
         primary_rows = self.primary.witness.operations
         has_all = set(primary_rows) <= set(other.witness.operations)
-        return _is_close(primary_rows, other) or (has_all and _are_implied_violations(levels, self.levels))
+        is_close = bool(primary_rows) and _is_close(primary_rows, other)  # a failed assertion has no rows
+        return is_close or (has_all and _are_implied_violations(levels, self.levels))
 
     @property
     def weakest_levels(self) -> tuple[str, ...]:
