@@ -1029,8 +1029,9 @@ class Reader:
             function: A 16-bit column of indices into `functions`, the list of names.
             final_lines: A 64-bit column of the lines of the operations that are marked as final.
             earlier_rows: With `excerpt`, a 64-bit column of the operations without an invocation.
-            index_gaps: (gaps, missing events in all, steps from one `index` to the next). A gap is (index
-                before, index after, missing events, position), and is listed if no earlier one is as long.
+            index_gaps: (long gaps, all gaps, missing events, steps from one `index` to the next). The first
+                is a list of (index before, index after, missing events, position), for each gap that is
+                longer than all earlier ones. The others are counts.
             record_lines: With "indices", a 64-bit column of the line of each record.
             error_rows, errors: 64-bit columns of the non-ok operations that have an error, and the code
                 of the start of each error's source text. Transactions have none.

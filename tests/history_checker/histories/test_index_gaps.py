@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from dscheck import Verdict, verify
+from dscheck.histories.errors import HistoryError
 from dscheck.histories.reading import read
 from dscheck.histories.writing import write
 
@@ -31,6 +32,7 @@ def transaction(steps):
 
 
 LONG_RUN = (write_of(1) + read_of(1)) * 30
+UNIQUE_RUN = [event for value in range(10) for event in write_of(value)]
 
 
 @pytest.fixture
@@ -64,6 +66,8 @@ def filter_by_key(events, keys):
         [*write_of(1), *write_of(2), 408, *read_of(1)],
         [*write_of(1), read_of(4)[0], 408, read_of(4)[1]],
         [*LONG_RUN, 408, *read_of(4)],
+        [*LONG_RUN, 2, *read_of(4)],
+        [*UNIQUE_RUN, 4, *read_of(99)],
         [*LONG_RUN, 300, *read_of(4), 408, *read_of(4)],
         [*filter_by_key(LONG_RUN, 5), 4000, *read_of(4)],
         [*transaction("[[:append 1 1]]"), 408, *transaction("[[:r 1 [1 2]]]")],
@@ -84,7 +88,8 @@ def test_a_violation_that_the_missing_calls_explain_is_undecided(save, tmp_path,
     [
         [*write_of(1), *read_of(4), 408, *read_of(1)],
         [*write_of(1), NEMESIS, NEMESIS, *read_of(4)],
-        [*LONG_RUN, 2, *LONG_RUN, 2, *read_of(4)],
+        [*[*write_of(1), *read_of(1), 2] * 30, *read_of(4)],
+        [*UNIQUE_RUN, 40, *read_of(99), *write_of(20), *write_of(21), *read_of(20)],
         filter_by_key([*LONG_RUN, *read_of(4)], 5),
         filter_by_key([*LONG_RUN, *read_of(4)], 100),
         [*transaction("[[:append 1 1]]"), 408, *transaction("[[:r 1 []]]")],
@@ -94,6 +99,7 @@ def test_a_violation_that_the_missing_calls_explain_is_undecided(save, tmp_path,
         "before the gap",
         "nemesis",
         "without the nemesis",
+        "unique values",
         "of 5 keys",
         "of 100 keys",
         "stale list",
@@ -109,6 +115,11 @@ def test_any_other_violation_stands(save, tmp_path, events):
 def test_the_history_of_an_independent_key_has_harmless_gaps(save):
     path = save([*write_of(1), 408, *read_of(4)], "independent/7/history.edn")
     assert verify(path).verdict is Verdict.VIOLATED
+
+
+def test_a_cut_through_a_call_is_named(save):
+    with pytest.raises(HistoryError, match="missing between the indices 0 and 41"):
+        read(save([write_of(1)[0], 40, *read_of(1)]))
 
 
 def test_a_gap_keeps_a_pass(save):

@@ -273,7 +273,7 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
     let gaps = &columns.index_gaps;
     let longest: Vec<_> =
         gaps.longest.iter().map(|gap| (gap.before, gap.after, gap.missing, gap.position)).collect();
-    dict.set_item("index_gaps", (longest, gaps.missing, gaps.steps))?;
+    dict.set_item("index_gaps", (longest, gaps.count, gaps.missing, gaps.steps))?;
     dict.set_item("unordered", columns.unordered)?;
     dict.set_item("datatype", columns.datatype)?;
     dict.set_item("counts", columns.counts)?;

@@ -131,13 +131,17 @@ impl Recorder {
         self.check_line_style(false, event.line)?;
         self.check_index(event)?;
         self.check_time(event)?;
-        // Some files list only the completions of their transactions. Such a file is recognised by its first
-        // event, and `unordered` is set from then on.
-        let has_no_invocations = self.columns.process.is_empty() || self.columns.unordered;
         // Jepsen gives the index 0 to the first event of a run.
         if self.columns.process.is_empty() && event.index == Some(0) {
             self.is_excerpt = false;
         }
+        self.pair_event(phase, event).map_err(|error| self.columns.index_gaps.explain(error))
+    }
+
+    fn pair_event(&mut self, phase: Phase, event: &RawEvent) -> Result<(), ReadError> {
+        // Some files list only the completions of their transactions. Such a file is recognised by its first
+        // event, and `unordered` is set from then on.
+        let has_no_invocations = self.columns.process.is_empty() || self.columns.unordered;
         match (phase, event.process) {
             (Phase::Return(outcome), Some(process)) if self.began_earlier(process) => {
                 self.record_earlier_call(process, outcome, event)
