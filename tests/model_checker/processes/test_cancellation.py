@@ -143,7 +143,7 @@ def test_a_request_that_is_delayed_by_a_fault_and_cancelled_runs_once():
 def test_a_generator_may_cancel_a_call_in_a_coroutine():
     class Mixed(Cancelling):
         def run(self, c):
-            yield from self.by_timeout()
+            yield from getattr(self, f"by_{self.how}")()
             c.result = self.store.value
 
     assert ("1", "0") in list_states(Mixed(), "store1.value", "c1.result")[1]
