@@ -140,7 +140,8 @@ class Pool:
 
 @pytest.mark.slow
 def test_a_resource_of_the_object_is_never_built():
-    assert "left out" not in assert_passes(Pool, calls=2, seconds=0.5)
+    program = [("open",), ("acquire",), ("release", LAST)], [("open",)]
+    assert "left out" not in assert_passes(Pool, first=program, calls=2, seconds=0.5)
 
 
 class Listener(ABC):
