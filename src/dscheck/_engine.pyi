@@ -1029,9 +1029,7 @@ class Reader:
             function: A 16-bit column of indices into `functions`, the list of names.
             final_lines: A 64-bit column of the lines of the operations that are marked as final.
             earlier_rows: With `excerpt`, a 64-bit column of the operations without an invocation.
-            index_gaps: (long gaps, all gaps, missing events, steps from one `index` to the next). The first
-                is a list of (index before, index after, missing events, position), for each gap that is
-                longer than all earlier ones. The others are counts.
+            first_gap: (index before, index after, position after) of the first jump of `index`, or None.
             record_lines: With "indices", a 64-bit column of the line of each record.
             error_rows, errors: 64-bit columns of the non-ok operations that have an error, and the code
                 of the start of each error's source text. Transactions have none.

@@ -24,7 +24,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated, with_detail
-from dscheck.histories.history import History
+from dscheck.histories.history import MISSING_PARTS, History
 from dscheck.histories.values import NIL
 
 Check = Callable[[Interpretation], Iterable[LevelResult]]
@@ -154,7 +154,7 @@ def _leaves_out_operations(other: History, history: History) -> bool:
     """Return whether a reading, which gave `other`, has weakened operations that a witness may rely on."""
     if not np.array_equal(other.key, history.key):
         return False
-    if other.metadata.is_partial != history.metadata.is_partial:
+    if any(other.hints.get(hint) != history.hints.get(hint) for hint in MISSING_PARTS):
         return True
     if other.micro and history.micro and not np.array_equal(other.micro.value, history.micro.value):
         return True

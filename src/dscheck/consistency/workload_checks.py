@@ -26,17 +26,16 @@ from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.groups import Rows, list_groups
 from dscheck.consistency.interpret import Interpretation
 from dscheck.consistency.level_result import (
-    MISSING_PARTS_REASON,
     NOT_FALSIFIABLE,
     Finding,
     LevelResult,
     format_extent,
     mark_unchecked,
-    undecided_if_violated,
     with_left_out,
     with_remark,
 )
 from dscheck.consistency.levels import Family, resolve
+from dscheck.consistency.missing_parts import allow_for_missing_parts
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.reasons import Reason, Remedy
 from dscheck.consistency.work_limit import WorkLimit
@@ -102,10 +101,14 @@ class WorkloadChecks(HistoryChecks):
         if not self._rule_levels:
             return None
         own = [result for result in results if result.level in self._rule_levels]
-        counts = self._finding.measures
+        anomalies = [anomaly for result in own for anomaly in result.anomalies]
+        found = self._workload.drop_tolerated(self._finding).anomalies
+        # The counts must not include an anomaly that has been withdrawn.
+        is_confirmed = {anomaly.name for anomaly in found} <= {anomaly.name for anomaly in anomalies}
+        counts = self._finding.measures if is_confirmed else {}
         # A count of 0 must not come from a check that was cut short, or whose violation is in question.
         if self._workload.count and all(result.verdict is not Verdict.UNDECIDED for result in own):
-            counts = self._workload.count(self.history, [one for result in own for one in result.anomalies])
+            counts = self._workload.count(self.history, anomalies)
         return WorkloadResult(
             name=self._workload.name,
             levels=self._rule_levels,
@@ -140,10 +143,7 @@ class WorkloadChecks(HistoryChecks):
             seconds=perf_counter() - start,
             account=history.account,
         )
-        result = with_remark(result, finding.reason)
-        return [
-            undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result
-        ]
+        return [allow_for_missing_parts(with_remark(result, finding.reason), history)]
 
     def _find_obstacle(self) -> str:
         """Return why the functions of `rules` do not apply; empty if they do."""
@@ -176,7 +176,7 @@ class WorkloadChecks(HistoryChecks):
 
     def _add_stronger(self, own: list[LevelResult]) -> list[LevelResult]:
         """Return the results of the default levels, with those of the rule."""
-        is_whole = not self.history.metadata.is_partial
+        is_whole = not (self.history.metadata.is_partial or self.history.metadata.is_truncated)
         if self._finding.anomalies and self._workload.refutes_linearizability and is_whole:
             anomalies = tuple(replace(one, name="not linearizable") for one in self._finding.anomalies)
             return [

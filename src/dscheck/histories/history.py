@@ -336,6 +336,12 @@ FROM_LINCHECK: Final = "from_lincheck"
 PARTIAL: Final = "partial"
 """The hint behind `Metadata.is_partial`."""
 
+TRUNCATED: Final = "incomplete"
+"""The hint behind `Metadata.is_truncated`."""
+
+MISSING_PARTS: Final = (PARTIAL, TRUNCATED)
+"""The hints that a history lacks parts of its run."""
+
 EXCERPT: Final = "excerpt"
 """The hint behind `Metadata.is_excerpt`."""
 
@@ -418,7 +424,7 @@ class Metadata(NamedTuple):
             datatype=hints.get("datatype"),
             initial=hints.get("initial"),
             is_partial=bool(hints.get(PARTIAL)),
-            is_truncated=bool(hints.get("incomplete")),
+            is_truncated=bool(hints.get(TRUNCATED)),
             is_maelstrom_run="maelstrom" in hints,
             least_first=hints.get("order") == "min",
             total=hints.get("total"),

@@ -9,13 +9,13 @@ from typing import Any, Final
 
 from dscheck.histories.assertion_names import ASSERTION_DOUBTS, REACHED_ASSERTIONS
 from dscheck.histories.encoding import to_json
-from dscheck.histories.history import EXCERPT, FINDINGS, NODE_FAILURES, PARTIAL, History
+from dscheck.histories.history import EXCERPT, FINDINGS, NODE_FAILURES, PARTIAL, TRUNCATED, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 
 _DESCRIPTIONS: Final = {
     "initial": "the initial values of the registers",
     PARTIAL: "the caveat that some writers are missing",
-    "incomplete": "the caveat that the recording ended early",
+    TRUNCATED: "the caveat that the recording ended early",
     EXCERPT: "the caveat that the history begins in mid-run",
     "looks_like": "the caveat that the times may not be nanoseconds",
     "maelstrom": "the workload of Maelstrom",
@@ -45,7 +45,7 @@ _DESCRIPTIONS: Final = {
 """The hints that a verdict depends on, and the words for each in "FORMAT would lose ..."."""
 _FLAGS: Final = (
     PARTIAL,
-    "incomplete",
+    TRUNCATED,
     EXCERPT,
     "whole_final_polls",
     "one_group",

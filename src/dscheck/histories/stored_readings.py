@@ -23,10 +23,10 @@ from dscheck.histories.history import (
     AMBIGUOUS_INPUT,
     FAIL,
     INFO,
+    MISSING_PARTS,
     NEVER,
     OK,
     OUTCOMES,
-    PARTIAL,
     Alternative,
     History,
 )
@@ -42,7 +42,7 @@ class Change(NamedTuple):
 
     field: str | int
     """One of `VALUE_FIELDS`, or "outcome". A number is the index of a micro-operation whose key changes.
-    `PARTIAL` sets that hint, and has no lines."""
+    One of `MISSING_PARTS` sets that hint, and has no lines."""
     value: Any
     lines: tuple[int, ...]
 
@@ -187,8 +187,9 @@ def _list_changes(history: History, alternative: Alternative, lines: Lines) -> t
         Change(field, OUTCOMES[code] if field == "outcome" else other.values.value(code), tuple(changed))
         for (field, code), changed in groups.items()
     ]
-    if other.metadata.is_partial != history.metadata.is_partial:
-        changes.append(Change(PARTIAL, other.metadata.is_partial, ()))
+    for hint in MISSING_PARTS:
+        if (is_set := bool(other.hints.get(hint))) != bool(history.hints.get(hint)):
+            changes.append(Change(hint, is_set, ()))
     return tuple(changes)
 
 
@@ -244,8 +245,8 @@ def _apply_changes(changes: Sequence[Change], history: History) -> History:
     micro = None if history.micro is None else replace(history.micro, key=history.micro.key.copy())
     for field, value, lines in changes:
         rows = np.array([row_by_line[line] for line in lines if line in row_by_line], np.int64)
-        if field == PARTIAL:
-            history = replace(history, hints={**history.hints, PARTIAL: value})
+        if isinstance(field, str) and field in MISSING_PARTS:
+            history = replace(history, hints={**history.hints, field: value})
         elif field == "outcome":
             columns["outcome"][rows] = FAIL if value == OUTCOMES[FAIL] else INFO
         elif isinstance(field, str):

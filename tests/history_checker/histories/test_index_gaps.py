@@ -1,5 +1,6 @@
 """Jepsen histories whose `:index` shows that events are missing in the middle."""
 
+from itertools import combinations
 from random import Random
 
 import pytest
@@ -8,6 +9,8 @@ from dscheck import Verdict, verify
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.reading import read
 from dscheck.histories.writing import write
+from history_checker.workloads import runs
+from history_checker.workloads.runs import Call
 
 NEMESIS = ":process :nemesis :type :info :f :start"
 
@@ -32,7 +35,7 @@ def transaction(steps):
 
 
 LONG_RUN = (write_of(1) + read_of(1)) * 30
-UNIQUE_RUN = [event for value in range(10) for event in write_of(value)]
+DISTINCT_WRITES = [event for value in range(12) for event in write_of(value)]
 
 
 @pytest.fixture
@@ -67,9 +70,10 @@ def filter_by_key(events, keys):
         [*write_of(1), read_of(4)[0], 408, read_of(4)[1]],
         [*LONG_RUN, 408, *read_of(4)],
         [*LONG_RUN, 2, *read_of(4)],
-        [*UNIQUE_RUN, 4, *read_of(99)],
+        [*DISTINCT_WRITES, 2, *read_of(3)],
+        [*[*write_of(1), *read_of(1), 2] * 30, *read_of(4)],
         [*LONG_RUN, 300, *read_of(4), 408, *read_of(4)],
-        [*filter_by_key(LONG_RUN, 5), 4000, *read_of(4)],
+        filter_by_key([*LONG_RUN, *read_of(4)], 5),
         [*transaction("[[:append 1 1]]"), 408, *transaction("[[:r 1 [1 2]]]")],
         [*transaction("[[:w 1 1]]"), 408, *transaction("[[:r 1 2]]")],
     ],
@@ -88,28 +92,63 @@ def test_a_violation_that_the_missing_calls_explain_is_undecided(save, tmp_path,
     [
         [*write_of(1), *read_of(4), 408, *read_of(1)],
         [*write_of(1), NEMESIS, NEMESIS, *read_of(4)],
-        [*[*write_of(1), *read_of(1), 2] * 30, *read_of(4)],
-        [*UNIQUE_RUN, 40, *read_of(99), *write_of(20), *write_of(21), *read_of(20)],
-        filter_by_key([*LONG_RUN, *read_of(4)], 5),
-        filter_by_key([*LONG_RUN, *read_of(4)], 100),
         [*transaction("[[:append 1 1]]"), 408, *transaction("[[:r 1 []]]")],
         [*transaction("[[:r 2 [5]] [:append 1 1]]"), 408, *transaction("[[:r 2 [5 6]] [:r 1 []]]")],
     ],
-    ids=[
-        "before the gap",
-        "nemesis",
-        "without the nemesis",
-        "unique values",
-        "of 5 keys",
-        "of 100 keys",
-        "stale list",
-        "and unknown elements",
-    ],
+    ids=["before the gap", "nemesis", "stale list", "and unknown elements"],
 )
 def test_any_other_violation_stands(save, tmp_path, events):
     assert verify(save(events)).verdict is Verdict.VIOLATED
     write(read(save(events)), tmp_path / "copy.jsonl")
     assert verify(tmp_path / "copy.jsonl").verdict is Verdict.VIOLATED
+
+
+def cut(path, removed):
+    """Number the events of a saved run, and remove those of some calls."""
+    lines = enumerate(path.read_text().splitlines(keepends=True))
+    path.write_text("".join(f"{{:index {n}, {line[1:]}" for n, line in lines if n // 2 not in removed))
+    return path
+
+
+LATE_SET = [Call("add", 1), runs.read([]), Call("add", 2), Call("add", 3), runs.read([1, 2, 3])]
+LATE_QUEUE = [Call("enqueue", 1), Call("enqueue", 2), Call("dequeue", None, 2), Call("drain", None, [1])]
+CORRECT_RUNS = [
+    *((workload, runs.list_calls(workload)) for workload in runs.RUNS),
+    ("set-full", LATE_SET),
+    ("maelstrom-g-set", LATE_SET),
+    ("queue", LATE_QUEUE),
+]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("workload", "calls"), CORRECT_RUNS, ids=[name for name, _ in CORRECT_RUNS])
+def test_no_cut_makes_a_correct_run_violate_its_rule(tmp_path, workload, calls):
+    assert verify(cut(runs.save(tmp_path, calls), ()), workload=workload).verdict is not Verdict.VIOLATED
+    for size in (1, 2):
+        for removed in combinations(range(1, len(calls) - 1), size):
+            result = verify(cut(runs.save(tmp_path, calls), removed), workload=workload)
+            assert result.verdict is not Verdict.VIOLATED, removed
+
+
+def test_a_stored_history_keeps_its_end_in_question(tmp_path):
+    write(read(cut(runs.save(tmp_path, LATE_SET), [2])), tmp_path / "copy.jsonl")
+    assert verify(tmp_path / "copy.jsonl", workload="set-full").verdict is Verdict.UNDECIDED
+
+
+def test_the_counts_of_a_rule_do_not_show_what_the_gap_explains(tmp_path):
+    calls = [Call("add", 1), runs.read([1, 1]), *LATE_SET[2:]]
+    result = verify(cut(runs.save(tmp_path, calls), [2]), workload="set-full")
+    assert result.verdict is Verdict.VIOLATED
+    assert "more than once" in str(result)
+    assert "unexpected" not in str(result)
+
+
+def test_a_recording_that_ended_early_proves_no_loss(tmp_path):
+    path = tmp_path / "copy.jsonl"
+    write(read(runs.save(tmp_path, LATE_SET[:2])), path)
+    assert verify(path, consistency="lossless").verdict is Verdict.VIOLATED
+    path.write_text(path.read_text().replace('"dscheck": 1', '"dscheck": 1, "incomplete": true'))
+    assert verify(path, consistency="lossless").verdict is Verdict.UNDECIDED
 
 
 def test_the_history_of_an_independent_key_has_harmless_gaps(save):

@@ -270,10 +270,7 @@ pub fn columns_to_dict(py: Python<'_>, mut columns: Columns) -> PyResult<Bound<'
         .map(|note| (note.line, &note.phase, &note.name, note.detail, note.position, note.time))
         .collect();
     dict.set_item("notes", notes)?;
-    let gaps = &columns.index_gaps;
-    let longest: Vec<_> =
-        gaps.longest.iter().map(|gap| (gap.before, gap.after, gap.missing, gap.position)).collect();
-    dict.set_item("index_gaps", (longest, gaps.count, gaps.missing, gaps.steps))?;
+    dict.set_item("first_gap", columns.index_gaps.first.map(|gap| (gap.before, gap.after, gap.position)))?;
     dict.set_item("unordered", columns.unordered)?;
     dict.set_item("datatype", columns.datatype)?;
     dict.set_item("counts", columns.counts)?;

@@ -9,7 +9,7 @@
 //! * `unknown_fields`: catches misspellings.
 //! * `pool`: gives each value its code, and finds known values through a `table`.
 //! * `recorder`: pairs invocations with completions, and keeps the state of each client in `processes`.
-//! * `index_gaps`: counts the events that the field `index` shows to be missing.
+//! * `index_gaps`: finds the events that the field `index` shows to be missing.
 //! * `columns`, `micro_operations`: the result.
 //! * `arrange`: sorts the rows, and numbers the events.
 //! * `conventions`: interprets values such as `[key value]` pairs.

@@ -18,15 +18,14 @@ from dscheck.consistency.definitions.delivery_levels import DURABLE_ACKS, ISOLAT
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.level_result import (
-    MISSING_PARTS_REASON,
     Finding,
     LevelResult,
     mark_untested,
-    undecided_if_violated,
     with_left_out,
     with_remark,
 )
 from dscheck.consistency.log_records import mark_polls
+from dscheck.consistency.missing_parts import allow_for_missing_parts
 from dscheck.histories.history import FAIL, OK, History
 
 
@@ -75,9 +74,7 @@ def check(
             account=history.account + undelivered if forbids_loss else history.account,
         )
         result = with_left_out(with_remark(result, finding.reason), unpolled)
-        # If some writers are missing from the history, their messages would seem to come from nowhere.
-        if history.metadata.is_partial:
-            result = undecided_if_violated(result, MISSING_PARTS_REASON)
+        result = allow_for_missing_parts(result, history)
         results.append(mark_untested(result, _explain_untested(history, checker, level)))
     return results
 

@@ -23,14 +23,13 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.level_result import (
-    MISSING_PARTS_REASON,
     Finding,
     LevelResult,
     mark_untested,
-    undecided_if_violated,
     with_left_out,
     with_remark,
 )
+from dscheck.consistency.missing_parts import allow_for_missing_parts
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
 from dscheck.histories.accounting import count_omission
@@ -122,9 +121,7 @@ def _check_each(
         result = with_remark(result, finding.reason)
         if level == "lossless" and finding.verdict is Verdict.HOLDS:
             result = with_left_out(result, list_unchecked())
-        # If some writers are missing from the history, they may explain a violation.
-        is_partial = history.metadata.is_partial
-        results.append(undecided_if_violated(result, MISSING_PARTS_REASON) if is_partial else result)
+        results.append(allow_for_missing_parts(result, history))
     return results
 
 

@@ -38,9 +38,9 @@ from dscheck.histories.history import (
     FINDINGS,
     FROM_JEPSEN,
     FROM_LINCHECK,
+    MISSING_PARTS,
     NO_PROCESSES,
     NODE_FAILURES,
-    PARTIAL,
     WHOLE_FINAL_READS,
 )
 from dscheck.histories.sources.files import read_chunks
@@ -77,8 +77,7 @@ _HINTS: Final = (
     "late",
     "total",
     "negative_balances",
-    PARTIAL,
-    "incomplete",
+    *MISSING_PARTS,
     "notes",
     "account",
     ALTERNATIVES_HINT,
@@ -196,7 +195,7 @@ def _is_change(entry: Any) -> bool:
     match entry:
         case (field, _, tuple(lines)) if all(isinstance(line, int) for line in lines):
             is_step = isinstance(field, int) and 0 <= field < 2**31
-            return is_step or field in ("outcome", PARTIAL, *VALUE_FIELDS)
+            return is_step or field in ("outcome", *MISSING_PARTS, *VALUE_FIELDS)
     return False
 
 

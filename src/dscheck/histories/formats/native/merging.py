@@ -29,10 +29,10 @@ from dscheck.histories.formats.engine_columns import mark_lines
 from dscheck.histories.history import (
     FINDINGS,
     INFO,
+    MISSING_PARTS,
     NEVER,
     NODE_FAILURES,
     OUTCOMES,
-    PARTIAL,
     Alternative,
     Event,
     History,
@@ -95,7 +95,7 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
 def _merge_hints(histories: Sequence[History]) -> dict[str, Any]:
     """A later file overrides a hint, except one that reports a failure or limits the verdict."""
     hints = {name: value for history in histories for name, value in history.hints.items()}
-    for name in hints.keys() & {PARTIAL, "incomplete"}:
+    for name in hints.keys() & set(MISSING_PARTS):
         hints[name] = any(history.hints.get(name) for history in histories)
     for name in hints.keys() & {FINDINGS, NODE_FAILURES, ASSERTION_DOUBTS}:
         hints[name] = []
