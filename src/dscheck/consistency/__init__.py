@@ -41,8 +41,8 @@ Each part imports only from those below it:
     operation_formatting  puts operations and values into words
     groups                GROUP BY for numpy columns
     definitions/          the levels of each family, and what they imply
-    level_result          the result for one level
     missing_parts         withdraws the violations that the missing parts of a history could explain
+    level_result          the result for one level
     reasons               why a level is undecided, with the remedy
 
 The terms for histories are defined in `dscheck.histories`, and the account in `dscheck.common`. A row is

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from dscheck.histories.formats.columns.parsing.dates import DateError, rewrite_dates, rewrite_durations
+from dscheck.histories.tables.cells import parse_time
 
 
 def rewrite(*texts: str) -> list[str | None]:
@@ -84,6 +85,12 @@ def test_times_whose_order_is_unclear_are_refused(texts, problem):
 @pytest.mark.parametrize("time", ["1:00:00\u202fPM", "1:00:00 p.m.", "13:00:00\xa0"])
 def test_typographic_forms_of_a_time(time):
     assert rewrite(f"Mar 12, 2025 {time} \u22120200") == ["2025-03-12T13:00:00-02:00"]
+
+
+def test_no_time_follows_the_end_of_a_day():
+    assert parse_time("1970-01-01T24:00:00.0", None) == 86_400 * 10**9
+    with pytest.raises(ValueError, match="is not a time"):
+        parse_time("1970-01-01T24:00:00.5", None)
 
 
 def test_what_is_no_time_is_left_alone():

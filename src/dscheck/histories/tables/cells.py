@@ -227,6 +227,8 @@ def _parse_date(text: str) -> int:
     try:
         # `fromisoformat` would misread a fraction of a minute or an hour, so "" makes it raise instead
         date = datetime.fromisoformat("" if _POINT.search(seconds + zone) else seconds + zone)
+        if digits:
+            datetime.fromisoformat(f"{seconds}.1")  # raises after 24:00:00, which has no fraction
     except ValueError:
         fix = "write a number, or a date such as 2026-11-24T01:35:00Z"
         raise ValueError(f"{text[:40]!r} is not a time: {fix}") from None
