@@ -4,12 +4,15 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from types import ModuleType
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from dscheck.common.account import check_strictness
 from dscheck.testing.concurrency.acceptance import Acceptance
 from dscheck.testing.handlers.databases.base import Database
 from dscheck.testing.scheduling.schedules import Schedule
+
+_REPLAY: Final = re.compile(r"(?:default|\d+:\d+(?: \d+:\d+)*)(?: seed (\d+))?(?: timers)?")
+"""The word `timers`, which reports of release 0.9.0 have, makes no difference."""
 
 
 class Replay(NamedTuple):
@@ -17,23 +20,14 @@ class Replay(NamedTuple):
 
     >>> str(Replay(((3, 1), (7, 2)), seed=0)), str(Replay((), seed=4))
     ('3:1 7:2', 'default seed 4')
-    >>> str(Replay(((3, 1),), seed=0, fires_due_timers=True))
-    '3:1 timers'
     """
 
     schedule: Schedule
     seed: int
-    fires_due_timers: bool = False
-    """Whether the run needs asyncio's timeouts to expire once they are due, even if callbacks are ready.
-
-    They did not in earlier releases, whose schedules would otherwise change their meaning.
-    """
 
     def __str__(self) -> str:
         text = " ".join(f"{index}:{option}" for index, option in self.schedule) or "default"
-        if self.seed:
-            text += f" seed {self.seed}"
-        return f"{text} timers" if self.fires_due_timers else text
+        return f"{text} seed {self.seed}" if self.seed else text
 
 
 @dataclass(frozen=True)
@@ -78,7 +72,7 @@ class InterleavingOptions:
 
 
 def parse_replay(text: str) -> Replay:
-    if not (match := re.fullmatch(r"(?:default|\d+:\d+(?: \d+:\d+)*)(?: seed (\d+))?( timers)?", str(text))):
+    if not (match := _REPLAY.fullmatch(str(text))):
         raise TypeError(f'replay must be copied from a report, as in replay="3:1 7:2", and not be {text!r}')
     schedule = tuple((int(index), int(option)) for index, option in re.findall(r"\b(\d+):(\d+)", text))
-    return Replay(schedule, int(match[1] or 0), fires_due_timers=bool(match[2]))
+    return Replay(schedule, int(match[1] or 0))

@@ -140,7 +140,6 @@ class _Search:
         self._difference: _Difference | None = None
         self._has_varied_pace = self._has_later_probes = False
         self._runs = self._seed = 0
-        self._fires_due_timers = True
 
     def run(self) -> str:
         self._warm_up()
@@ -187,16 +186,14 @@ class _Search:
         return self._coverage.summarize(comparison, self._serial.build_account())
 
     def _replay(self, replay: Replay) -> None:
-        self._fires_due_timers = replay.fires_due_timers
         with self._use_seed(replay.seed):
             self._check(Choices(replay.schedule))
-        self._fires_due_timers = True
 
     def _execute(self, choices: Choices, **kind: Any) -> RunRecord:
         self._runs += 1
         if not self._runs % _RUNS_PER_COLLECTION:
             gc.collect()  # this closes the connections that earlier runs have left open
-        run = Run(self._scenario, choices, seed=self._seed, fires_due_timers=self._fires_due_timers, **kind)
+        run = Run(self._scenario, choices, seed=self._seed, **kind)
         record = run.execute()
         self._coverage.note_bypasses(record)
         return record
@@ -400,7 +397,7 @@ class _Search:
             notes.append(f"Another schedule matches no serial order: {self._difference.entry}")
         if failure.is_difference and any(one.port and not one.restarts for one in record.programs):
             notes.append("A server keeps its memory between schedules. If that matters, give restart=True.")
-        report = build_report(failure, record, Replay(schedule, self._seed, record.had_due_timer), notes)
+        report = build_report(failure, record, Replay(schedule, self._seed), notes)
         if doubt := self._find_doubt(record):
             raise DscheckError(f"no verdict: {doubt}.\n\n{report}")
         if not failure.is_difference:

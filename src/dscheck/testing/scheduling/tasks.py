@@ -20,10 +20,10 @@ A timeout usually expires only when nothing else can run, because replays could 
 otherwise. Tasks spin if many callbacks run while no call begins or ends; time then passes as if timers had
 expired.
 
-With the scheduler's `fires_due_timers`, a timeout also expires once it is due, as after a callback that has
-blocked. Like asyncio, the loop then works in *iterations*: each appends the due timers to the ready
-callbacks, and runs those that are ready by then. Time that has passed only because the schedule ended a sleep
-early makes no timeout due, or a generous timeout would expire in any program that also has a long sleep.
+A timeout also expires once it is due, as after a callback that has blocked. Like asyncio, the loop works in
+*iterations*: each appends the due timers to the ready callbacks, and runs those that are ready by then. Time
+that has passed only because the schedule ended a sleep early makes no timeout due, or a generous timeout
+would expire in any program that also has a long sleep.
 """
 
 import asyncio
@@ -121,8 +121,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         if not _is_from_asyncio(callback):
             self.assumptions.add(_describe_guess(timer))
         insort(self._timers, timer, key=asyncio.TimerHandle.when)
-        if self.scheduler.fires_due_timers:
-            self._early_seconds[id(timer)] = self.scheduler.early_seconds
+        self._early_seconds[id(timer)] = self.scheduler.early_seconds
         if not _is_sleep(timer) and _get_wake_time(timer) > self.scheduler.clock.now + _CLOCK_RESOLUTION:
             self.scheduler.had_timeout = True
         return timer
@@ -283,7 +282,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
 
     def _enter_iteration(self, handle: asyncio.Handle) -> None:
         """Begin an iteration, unless the ready handle that runs next belongs to the current one."""
-        if self.scheduler.fires_due_timers and id(handle) not in self._iteration:
+        if id(handle) not in self._iteration:
             self._enqueue_due_timers()
             self._iteration = {id(ready): ready for ready in self._ready}
 
@@ -291,7 +290,6 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         due = list(filter(self._is_due, self._iter_timers()))
         if all(map(_is_sleep, due)):  # the schedule may end those at any step
             return
-        self.scheduler.had_due_timer = True
         overdue = len(due)
         while overdue and self._is_tied(due[overdue - 1]):
             overdue -= 1
@@ -355,7 +353,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         wake_time = _get_wake_time(timer) if timer else inf
         start = self.scheduler.clock.now
         self.scheduler.wait(thread, has_work, wake_time, is_sleep=timer is not None and _is_sleep(timer))
-        if self.scheduler.fires_due_timers and self.scheduler.clock.now > start:
+        if self.scheduler.clock.now > start:
             self._tied = list(filter(self._is_for_now, self._timers))
         if timer and not has_work():
             if _is_client_timeout(timer):

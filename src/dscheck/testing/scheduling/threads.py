@@ -108,10 +108,6 @@ class ThreadScheduler:
         """Whether calls draw from the shared generator of `random`, because one of them has seeded it."""
         self.may_time_out_early = False
         """Whether the schedule may let a client's timeout expire while others can run."""
-        self.fires_due_timers = False
-        """Whether event loops fire the timers that are due while callbacks are ready, as asyncio does."""
-        self.had_due_timer = False
-        """Whether `fires_due_timers` has made a difference to the run or to its choices."""
         self.had_timeout = False
         """Whether a thread or task has set a timeout, which on a slow machine might expire at any moment."""
         self.early_seconds = 0.0
@@ -263,7 +259,7 @@ class ThreadScheduler:
         if chosen.is_ready and not self.is_over and not chosen.is_ready():
             # A timer that interrupts a long computation does not count towards exhausting the clock.
             is_busy = thread.is_ready is None and self._consecutive_steps > _TIME_SLICE_STEPS
-            is_early = self.fires_due_timers and any(map(_can_continue, self.threads))
+            is_early = any(map(_can_continue, self.threads))
             self.advance_clock(chosen.wake_time, is_early=is_early, is_idle=not is_busy)
         if chosen is thread:
             if thread.is_ready:

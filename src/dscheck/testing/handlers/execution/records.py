@@ -94,8 +94,6 @@ class RunRecord:
     """Without a database, whether any thread has run beside that of the test."""
     had_timeout: bool = False
     """Whether a thread or task has set a timeout."""
-    had_due_timer: bool = False
-    """Whether a timer of asyncio, other than a sleep, was due while callbacks were ready."""
     has_early_distant_timer: bool = False
     """Whether a distant timer of the body, such as a pool's, has expired although a handler could run."""
     seconds: float = 0.0

@@ -99,7 +99,6 @@ class Run:
         records_segments: Whether to find the footprints of the requests.
         is_confirmation: Whether it repeats a failure, with real waits or with a log of the executed lines.
         really_waits: Whether sleeps take real time even if it is no confirmation.
-        fires_due_timers: If False, asyncio's timeouts expire only when nothing else can run. See `Replay`.
     """
 
     current: ClassVar[Run | None] = None
@@ -116,7 +115,6 @@ class Run:
         records_segments: bool = False,
         is_confirmation: bool = False,
         really_waits: bool = False,
-        fires_due_timers: bool = True,
     ) -> None:
         self._scenario, self._choices = scenario, choices
         self._is_serial, self._seed, self._probe = is_serial, seed, probe
@@ -140,7 +138,6 @@ class Run:
             )
         else:
             self._schedule_instructions(logs_lines=is_confirmation)
-        self._scheduler.fires_due_timers = fires_due_timers
 
     def _schedule_requests(self, pace: Pace, *, really_waits: bool) -> None:
         scenario = self._scenario
@@ -389,7 +386,7 @@ class Run:
         """Note how the run has ended, before its remaining threads and tasks are unwound."""
         record, scheduler = self._record, self._scheduler
         record.seconds, scheduler.lines = scheduler.clock.now, None
-        record.had_timeout, record.had_due_timer = scheduler.had_timeout, scheduler.had_due_timer
+        record.had_timeout = scheduler.had_timeout
         if not isinstance(scheduler.clock, ServerClock):
             record.assumptions, record.had_threads = self._loop.assumptions, len(scheduler.threads) > 1
         elif self._has_own_clock:
