@@ -8,6 +8,7 @@ Programs are not migrated. `describe_rename` words the message for one that stil
 """
 
 import json
+import os
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
@@ -196,3 +197,18 @@ def _migrate_reference(word: str) -> str:
 def _rename_typed(text: str, renames: Renames) -> str:
     """Rename a name in any spelling that the command line accepts, also in a doubt such as `vacuous:NAME`."""
     return re.sub(r"[^:,]+", lambda name: renames.get(resolve_name(name[0], renames) or "", name[0]), text)
+
+
+def infer_moves(folder: Path, files: Iterable[Path]) -> tuple[dict[Path, Path], Path | None]:
+    """Return where the files of the plan in `folder` have moved, and the new working folder if any has.
+
+    Up to 0.4.0, a plan has no `place`. So a missing file is looked for by the longest end of its path.
+    """
+    for file in files:
+        if os.path.exists(file):
+            continue
+        for working in (Path.cwd(), folder.resolve().parent):
+            for old in reversed(file.parents):
+                if old.name and os.path.isfile(working / file.relative_to(old)):
+                    return {old: working}, working
+    return {}, None

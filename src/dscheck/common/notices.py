@@ -19,8 +19,8 @@ from typing import Any, Final, Literal, get_args
 from dscheck.common.report.tree import Fact
 
 Kind = Literal["undecided", "doubt", "accepted"]
-NOTICE_SHAPE: Final = {"kind": {*get_args(Kind), "warning"}, "text": str, "remedy": str, "part": str}
-"""The shape of a stored notice; see stored.py. Only results up to 0.9.0 have warnings, and none is reused."""
+NOTICE_SHAPE: Final = {"kind": set(get_args(Kind)), "text": str, "remedy": str, "part": str}
+"""The shape of a stored notice; see stored.py."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,8 +7,7 @@ the test run. A *move* maps a folder of that time to the one that now has its fi
 '/laptop/db/system.py:Db /ci/db2/log'
 
 The working folder has moved to the first of these that has the most of the plan's files at the same relative
-paths: the current folder; the one that lies relative to the plan as it did before; and itself. The plans of
-release 0.4.0 have no place, so a file that is missing is looked for by the end of its path.
+paths: the current folder; the one that lies relative to the plan as it did before; and itself.
 """
 
 import os
@@ -18,6 +17,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
+
+from dscheck.common.migration import infer_moves
 
 PLACE_SHAPE: Final = {"place?": {"working_folder": str, "from_plan": str, "python": str}}
 """The optional field of a saved plan. `from_plan` is the relative path from its folder to the working one."""
@@ -77,7 +78,7 @@ class Place:
         if replacement and files[0].is_absolute():
             named = _compare_folders(files[0].parent, _get_file(replacement).resolve().parent)
         files = [file for file in files if file.is_absolute()]
-        moves, working = self._follow(self.stored, files) if self.stored else self._guess(files)
+        moves, working = self._follow(self.stored, files) if self.stored else infer_moves(self.folder, files)
         if named and working == Path.cwd():
             moves |= named
         elif named:  # the current folder is no checkout, so the named file alone decides
@@ -103,17 +104,6 @@ class Place:
         matches = {one: list(_match_files(files, saved, one)) for one in candidates if os.path.isdir(one)}
         working = max(matches, key=lambda candidate: len(matches[candidate]))
         return ({**dict(matches[working]), saved: working}, working) if matches[working] else ({}, None)
-
-    def _guess(self, files: Sequence[Path]) -> tuple[dict[Path, Path], Path | None]:
-        """As `_follow`, for a plan without a place. The longest end of a missing file's path wins."""
-        for file in files:
-            if os.path.exists(file):
-                continue
-            for working in (Path.cwd(), self.folder.resolve().parent):
-                for old in reversed(file.parents):
-                    if old.name and os.path.isfile(working / file.relative_to(old)):
-                        return {old: working}, working
-        return {}, None
 
 
 def keep_class_name(source: str, saved: str) -> str:

@@ -36,7 +36,7 @@ from dscheck.recording.log_errors import doubt_missing_package, find_error_line,
 from dscheck.recording.network.host_names import HOSTS_FILE, write_hosts_file
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.node_commands import CommandResult, NodeCommands, Unfinished
-from dscheck.recording.role_process import RoleOptions, doubt_missing_code, remove_exits
+from dscheck.recording.role_process import RoleOptions, doubt_failing_restarts, remove_exits
 from dscheck.recording.runtime import get_runtime, monotonic, sleep
 
 with suppress(ImportError):  # Windows lacks it
@@ -381,20 +381,20 @@ def describe_denied_writes(servers: Sequence[Server]) -> list[str]:
     return list(dict.fromkeys(filter(None, map(Server._describe_denied_write, servers))))
 
 
-def doubt_missing_packages(servers: Sequence[Server], *, has_finding: bool) -> Iterator[Doubt]:
+def doubt_missing_packages(servers: Sequence[Server], *, has_ended_early: bool) -> Iterator[Doubt]:
     """Yield a doubt for each server that has failed for lack of a package, whether it restarts or not.
 
-    A finding may end the run before the exit that caused it is noticed, so then the log alone decides.
+    A finding or another node's failure may end the run before an exit is noticed. Then the log alone decides.
     """
     for server in servers:
         name = server._role_options.node_name or server._log.stem
         if not server._log.is_file():
             continue
-        may_have_failed = has_finding or server.describe_failure()
+        may_have_failed = has_ended_early or server.describe_failure()
         if may_have_failed and (doubt := doubt_missing_package(name, server.read_log())):
             yield doubt
         elif server._role_options.restarts:
-            yield from doubt_missing_code(name, server.read_log())
+            yield from doubt_failing_restarts(name, server.read_log())
 
 
 def describe_private_files(servers: Sequence[Server]) -> list[str]:

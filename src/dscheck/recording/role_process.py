@@ -60,7 +60,7 @@ def list_exited_logs(log: str) -> list[str]:
     return [output for output, exit_line in parts if exit_line != "exited with status 0\n"]
 
 
-def doubt_missing_code(name: str, log: str) -> Iterator[Doubt]:
+def doubt_failing_restarts(name: str, log: str) -> Iterator[Doubt]:
     """Yield a doubt if a restarting command has last failed for lack of a package, and so may never work."""
     if (lives := list_exited_logs(log)) and (doubt := doubt_missing_package(name, lives[-1])):
         yield doubt

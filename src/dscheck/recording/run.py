@@ -407,7 +407,7 @@ class Run:
             failures = nodes.collect_failures(self._redact)
             denials = list(map(self._redact, describe_denied_writes(database.servers)))
             setup_doubts = list(
-                doubt_missing_packages(database.servers, has_finding=bool(findings or failures))
+                doubt_missing_packages(database.servers, has_ended_early=bool(findings or failures))
             )
             if denials and (failures or findings):
                 setup_doubts.append(Doubt(denials.pop(0), name=DENIED_WRITE))

@@ -232,8 +232,8 @@ class Retraced:
         self._processes = set(map(str, system.model.layout.processes.places))
         """Their variables are not compared, since any edit above them changes their line numbers."""
         services = (node for node in system.model.layout.nodes if is_service_class(type(node)))
-        self._former_prefixes = () if trace.internal else tuple(f"{node}._" for node in services)
-        """Nor are the private variables of services in a trace of release 0.8.0, which had others."""
+        self._private_prefixes = tuple(f"{node}._" for node in services)
+        """Nor are the private variables of services, which no report shows and any release may change."""
         current = format_variables(system, start)
         for name, value in trace.start.items():
             if (
@@ -248,7 +248,7 @@ class Retraced:
                 break
 
     def _is_compared(self, variable: str) -> bool:
-        return variable not in self._processes and not variable.startswith(self._former_prefixes)
+        return variable not in self._processes and not variable.startswith(self._private_prefixes)
 
     def _find_start(self, preferred: int) -> State:
         """Return the initial state that is most similar to the saved one: the model may have changed."""

@@ -7,8 +7,7 @@ are shared: all JUnit reports are of one kind, and so are the pages of a trace, 
 Each signature is a regular expression. HTML pages have no schema, and are distinguished by a CSS rule that
 only their own style sheet has.
 
-The patterns also match what earlier releases wrote. So when a writer changes, add an alternative and keep the
-old one.
+If a writer changes so that its signature no longer matches, the older files are replaced only with `--force`.
 """
 
 import re
@@ -71,10 +70,6 @@ _SIMULATION_PAGE: Final = b"(?=%b)" % _SIMULATION_TITLE + _page(b":root { --wr:"
 _VERIFICATION_PAGE: Final = b"(?!%b)" % _CERTAINLY_SIMULATED + _page(b":root { --wr:")
 _JUNIT: Final = rb'<\?xml [^<]*<testsuite name="dscheck '
 
-# The JSON of `matrix` and `stats` as releases up to 0.2.0 wrote it, without a schema.
-_MATRIX_WITHOUT_SCHEMA: Final = rb'\[\s*\{\s*"system": ?"[^"]*",\s*"level": ?"[^"]*",\s*"anomalies":|\[\]\n\Z'
-_STATS_WITHOUT_SCHEMA: Final = rb'\{\s*"name": ?"([^"\\]|\\.)*+",\s*"format": ?"[^"]*",\s*"operations": ?\d+,'
-
 _REPORTS: Final = {
     "explore": {
         **_TRACES,
@@ -90,7 +85,7 @@ _REPORTS: Final = {
     },
     "crash": {"json": _json(CRASH), "html": _page(b"/* The page of a crash test "), "junit": _JUNIT},
     "matrix": {
-        "json": rb"\[\s*" + _json(MATRIX) + b"|" + _MATRIX_WITHOUT_SCHEMA,
+        "json": rb"\[\s*" + _json(MATRIX) + rb"|\[\]\n\Z",
         "html": _page(b"tbody th { white-space: nowrap; } td.kept {"),
     },
     # If the unchanged model does not hold, the page is that of its search.
@@ -100,7 +95,7 @@ _REPORTS: Final = {
     "replay": {**_TRACES, "html": _TRACES["html"] + b"|" + _SIMULATION_PAGE},
     "simulate": {"json": _json(SIMULATION), "html": _SIMULATION_PAGE, "junit": _JUNIT},
     "stats": {
-        "json": _json(STATISTICS) + b"|" + _STATS_WITHOUT_SCHEMA,
+        "json": _json(STATISTICS),
         "html": _page(b":root { --grid:"),
     },
     "sweep": {"json": _json(SWEEP)},

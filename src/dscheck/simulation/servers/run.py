@@ -18,7 +18,7 @@ from dscheck.harness.plan import MILLISECOND, SECOND, Plan, get_fault_kind, to_n
 from dscheck.harness.recovery import RecoveryRules
 from dscheck.recording.assertions.results import AssertionCounts
 from dscheck.recording.processes import limit_starts
-from dscheck.recording.role_process import doubt_missing_code
+from dscheck.recording.role_process import doubt_failing_restarts
 from dscheck.recording.run import advise_on_settling, build_header
 from dscheck.recording.systems.steps import list_steps
 from dscheck.recording.systems.system import NoEffect, System
@@ -281,4 +281,4 @@ class _ServerExecution(Execution):
         self._assertion_account = self._programs.account + self._load.assertions.build_account()
         for name in self._programs.counts.exits:
             log = self._world.programs[name].read_log().decode(errors="replace")
-            self._assertion_account += Account(untested=tuple(doubt_missing_code(name, log)))
+            self._assertion_account += Account(untested=tuple(doubt_failing_restarts(name, log)))

@@ -193,7 +193,7 @@ class StuckCheck:
     def _doubt_endless_retries(self, graph: ProcessGraph, idleness: Idleness) -> None:
         """Add a doubt for each process that loops forever in some runs, and finishes in others.
 
-        It may be a server that nothing tells to stop, so this is no violation.
+        The process may be a server that is meant to run forever, so this is no violation.
         """
         for place in graph.slots:
             if (index := idleness.find_endless_retry(place)) is not None:
