@@ -136,7 +136,7 @@ def begin_with_old_value(process=0):
         (0, {"time": 33 * 10**9}, Verdict.UNDECIDED),
         (41, {}, Verdict.UNDECIDED),
         (0, {}, Verdict.VIOLATED),
-        (41, {"index": 4, "time": 33 * 10**9}, Verdict.VIOLATED),
+        (41, {"index": 0, "time": 33 * 10**9}, Verdict.VIOLATED),
         (0, {"time": 17 * 10**17}, Verdict.VIOLATED),
     ],
 )

@@ -35,6 +35,7 @@ def transaction(steps):
 
 
 LONG_RUN = (write_of(1) + read_of(1)) * 30
+FAILED_WRITE = [f":process 1 :type :{kind} :f :write :value 4" for kind in ("invoke", "fail")]
 DISTINCT_WRITES = [event for value in range(12) for event in write_of(value)]
 
 
@@ -69,6 +70,11 @@ def filter_by_key(events, keys):
         [*write_of(1), *write_of(2), 408, *read_of(1)],
         [*write_of(1), read_of(4)[0], 408, read_of(4)[1]],
         [*LONG_RUN, 408, *read_of(4)],
+        [2, *read_of(4)],
+        [6, *write_of(1), *read_of(4)],
+        [1, *read_of(4), 1, *write_of(1)],
+        [4, *transaction("[[:r 1 [1 2]]]")],
+        [FAILED_WRITE[0], *read_of(4), 2, FAILED_WRITE[1]],
         [*LONG_RUN, 2, *read_of(4)],
         [*DISTINCT_WRITES, 2, *read_of(3)],
         [*[*write_of(1), *read_of(1), 2] * 30, *read_of(4)],
@@ -81,7 +87,7 @@ def filter_by_key(events, keys):
 def test_a_violation_that_the_missing_calls_explain_is_undecided(save, tmp_path, events):
     result = verify(save(events))
     assert result.verdict is Verdict.UNDECIDED
-    assert "missing between the indices" in str(result)
+    assert "the events that are missing" in str(result)
     assert verify(save(events), accept="missing-events").verdict is Verdict.VIOLATED
     write(read(save(events)), tmp_path / "copy.jsonl")
     assert verify(tmp_path / "copy.jsonl").verdict is Verdict.UNDECIDED
@@ -91,11 +97,12 @@ def test_a_violation_that_the_missing_calls_explain_is_undecided(save, tmp_path,
     "events",
     [
         [*write_of(1), *read_of(4), 408, *read_of(1)],
-        [*write_of(1), NEMESIS, NEMESIS, *read_of(4)],
+        [NEMESIS, NEMESIS, *write_of(1), NEMESIS, NEMESIS, *read_of(4)],
+        [1, *write_of(1), *read_of(4)],
         [*transaction("[[:append 1 1]]"), 408, *transaction("[[:r 1 []]]")],
         [*transaction("[[:r 2 [5]] [:append 1 1]]"), 408, *transaction("[[:r 2 [5 6]] [:r 1 []]]")],
     ],
-    ids=["before the gap", "nemesis", "stale list", "and unknown elements"],
+    ids=["before the gap", "nemesis", "from 1", "stale list", "and unknown elements"],
 )
 def test_any_other_violation_stands(save, tmp_path, events):
     assert verify(save(events)).verdict is Verdict.VIOLATED
@@ -125,7 +132,7 @@ CORRECT_RUNS = [
 def test_no_cut_makes_a_correct_run_violate_its_rule(tmp_path, workload, calls):
     assert verify(cut(runs.save(tmp_path, calls), ()), workload=workload).verdict is not Verdict.VIOLATED
     for size in (1, 2):
-        for removed in combinations(range(1, len(calls) - 1), size):
+        for removed in combinations(range(len(calls) - 1), size):
             result = verify(cut(runs.save(tmp_path, calls), removed), workload=workload)
             assert result.verdict is not Verdict.VIOLATED, removed
 
@@ -141,6 +148,18 @@ def test_the_counts_of_a_rule_do_not_show_what_the_gap_explains(tmp_path):
     assert result.verdict is Verdict.VIOLATED
     assert "more than once" in str(result)
     assert "unexpected" not in str(result)
+
+
+def test_a_queue_without_a_drain_has_lost_nothing(tmp_path):
+    assert verify(runs.save(tmp_path, LATE_QUEUE[:3]), workload="queue").verdict is Verdict.UNDECIDED
+
+
+def test_a_failure_after_a_gap_does_not_abort_another_transaction(save):
+    invoked, failed = (
+        f":process 1 :type :{kind} :f :txn :value [[:append 1 {{}}]]" for kind in ("invoke", "fail")
+    )
+    events = [invoked.format(1), *transaction("[[:r 1 [1]]]"), 2, failed.format(2)]
+    assert verify(save(events)).verdict is not Verdict.VIOLATED
 
 
 def test_a_recording_that_ended_early_proves_no_loss(tmp_path):

@@ -31,7 +31,7 @@ impl IndexGaps {
         let Some(Gap { before, after, .. }) = self.latest else { return error };
         error.fix(format!(
             "events are missing between the indices {before} and {after}, so check the whole history, \
-             or only the part before a gap"
+             or remove only whole calls"
         ))
     }
 

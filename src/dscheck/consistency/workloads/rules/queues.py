@@ -15,12 +15,13 @@ from dscheck.consistency.deliveries import queues
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.level_result import Finding
 from dscheck.consistency.reasons import Reason, Remedy
+from dscheck.consistency.workloads.signs import is_drained
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
 
 
 def check(history: History) -> Finding:
-    checker = queues.QueueChecker(history, "enqueue", "dequeue", is_drained=True)
+    checker = queues.QueueChecker(history, "enqueue", "dequeue", is_drained=is_drained(history))
     lost, counts = checker.find_lost(), _count(history)
     unexpected = (one for one in checker.find_duplicates().anomalies if one.name != queues.DUPLICATE)
     if anomalies := (*lost.anomalies, *unexpected):

@@ -8,7 +8,7 @@ extra_fields     the further fields that some workloads have
 draining         expands the drain of a queue into dequeues
 excerpts         places the calls that began before an excerpt
 excerpt_signs    finds signs of an excerpt that has no such calls
-index_gaps       allows for the events that are missing in the middle
+index_gaps       allows for the events that are missing, as `:index` shows
 maelstrom        recognises the workload of a Maelstrom run
 writing          converts a history into events, for edn and json
 """

@@ -39,16 +39,20 @@ def is_history_of_one_key(path: Path) -> bool:
     return "independent" in path.absolute().parts[-3:-1]
 
 
+def read_first_indices(path: Path) -> list[int]:
+    return list(map(int, _INDEX.findall(read_head(path, _INDEX_BYTES))))
+
+
 def find_excerpt_sign(path: Path, read_whole: Callable[[], History]) -> str:
     """Return a sign in words, or "". `read_whole` is called only for a short file."""
     if is_history_of_one_key(path):
         return ""
-    head = read_head(path, _SHORT_BYTES)
-    if indices := list(map(int, _INDEX.findall(head[:_INDEX_BYTES]))):
+    if indices := read_first_indices(path):
         # Gaps within the file show how many consecutive events a filter may have removed.
         longest_gap = int(np.diff(sorted(indices)).max(initial=0))
         is_late = min(indices) > max(MAX_SETUP_EVENTS, 2 * longest_gap)
         return f"its first index is {min(indices)}" if is_late else ""
+    head = read_head(path, _SHORT_BYTES)
     if len(head) >= _SHORT_BYTES or not len(history := read_whole()):
         return ""
     if len(history) > MAX_PASTED_CALLS:

@@ -43,9 +43,13 @@ from dscheck.histories.formats.engine_columns import (
 )
 from dscheck.histories.formats.jepsen import extra_fields, final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
-from dscheck.histories.formats.jepsen.excerpt_signs import find_excerpt_sign, is_history_of_one_key
+from dscheck.histories.formats.jepsen.excerpt_signs import (
+    find_excerpt_sign,
+    is_history_of_one_key,
+    read_first_indices,
+)
 from dscheck.histories.formats.jepsen.excerpts import complete_excerpt
-from dscheck.histories.formats.jepsen.index_gaps import allow_for_gaps
+from dscheck.histories.formats.jepsen.index_gaps import allow_for_gaps, allow_for_missing_start
 from dscheck.histories.history import ALL, APPEND, EXCERPT_SIGN, OK, READ, SCAN, WRITE, History
 from dscheck.histories.keyed_triples import has_keyed_triples, may_have_keyed_triples
 from dscheck.histories.sources.locations import (
@@ -69,7 +73,11 @@ def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Seq
         return history
     # With `--disk`, the history is only a sample.
     sign = find_excerpt_sign(path, lambda: history if parse is parse_file else read(parse_file))
-    return replace(history, hints={**history.hints, EXCERPT_SIGN: sign}) if sign else history
+    if sign:
+        return replace(history, hints={**history.hints, EXCERPT_SIGN: sign})
+    return (
+        history if is_history_of_one_key(path) else allow_for_missing_start(history, read_first_indices(path))
+    )
 
 
 def _read(path: Path, shape: str, format: str, parts: Sequence[Path], parse: Parse) -> History:
