@@ -554,6 +554,27 @@ class Report:
     is_paused: bool
     """Whether the search stopped at `pause_states`, so that the next call of `breadth_first` continues it."""
 
+    def __new__(
+        cls,
+        *,
+        stop: str,
+        finding: tuple[str, int, list[int]] | None,
+        trace: list[Step],
+        states: int,
+        transitions: int,
+        depth: int,
+        frontier: int,
+        pruned: int,
+        ended: int,
+        taken: list[int],
+        reached: list[tuple[int, int]],
+        bytes: int,
+        levels: list[int],
+        stored: list[int],
+        is_paused: bool,
+    ) -> Self:
+        """For a search with `NativeCore`. The other fields are empty."""
+
 @final
 class LivenessReport:
     """The result of checking liveness properties."""
@@ -615,6 +636,45 @@ class Quotient(Protocol):
         A key is a sequence of native 32-bit numbers: the result of each "view" tree, and then the slot and
         value of each nonzero slot that is not hidden, in ascending order. A state beyond a bound has None.
         """
+
+type NativeEvent = tuple[str, int | None, int, int | None, str]
+"""(kind, instance, site, number of a refusal, reason). The kinds are always, deadlock and miss."""
+
+@final
+class NativeCore:
+    """The heap and the search for generated machine code; see engine/model/src/native/.
+
+    It trusts its words and addresses, so a wrong one may end the process.
+    """
+
+    def __new__(cls, workers: int) -> Self: ...
+    @staticmethod
+    def list_symbols() -> tuple[list[tuple[str, int, int]], list[tuple[str, int]]]:
+        """Return each helper as (name, number of words, address), and each constant as (name, value)."""
+    def add_atom(self, head: int, items: Sequence[int]) -> int: ...
+    def add_constant(self, head: int, items: Sequence[int]) -> int: ...
+    def add_frozen(self, head: int, items: Sequence[int]) -> int: ...
+    def read(self, word: int) -> tuple[int, list[int]]:
+        """Return the number of an object's class, and its items."""
+    def begin(
+        self,
+        groups: list[int],
+        instances: list[tuple[str, int, list[int]]],
+        initial: list[list[int]],
+        deadlock: bool,
+    ) -> None:
+        """Each instance is (role, address, arguments). The caller keeps their code alive."""
+    def advance(self, depth: int | None, states: int | None, seconds: float) -> None:
+        """Search until the end, an event, or one of these limits. The next call continues."""
+    def describe(self) -> dict[str, Any]:
+        """Return the counts so far. `event` is None, or a state and a `NativeEvent`."""
+    def extend_cover(self) -> list[tuple[int, int, int]]:
+        """Return (state, cell, word) for each new value with a new feature."""
+    def state(self, state: int) -> list[int]: ...
+    def parent(self, state: int) -> int | None: ...
+    def find(self, cells: list[int]) -> int | None: ...
+    def evaluate(self, state: int, instance: int) -> tuple[list[list[int]], NativeEvent | None]:
+        """Return the successors, or a miss. A property that holds has the state itself as its successor."""
 
 @final
 class Search:

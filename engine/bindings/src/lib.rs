@@ -5,8 +5,8 @@
 //! those of `dscheck_model` and `dscheck_history`.
 //!
 //! * Model checking: Python describes a model in `rules`, and starts a `search`, which calls back through
-//!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search,
-//!   and `lemmas` serves `prove`.
+//!   `host`. `liveness`, `monitors`, `cluster`, `symbolic` and `native` bind the further checks and kinds of
+//!   search, and `lemmas` serves `prove`.
 //! * A model's data and methods: `values`, `direct`, `compiler` and `node_base`. Unlike the other modules,
 //!   these hold logic of their own, because it works on Python objects.
 //! * Histories: `histories` reads them; `linearizability`, `isolation` and `sessions` check them.
@@ -24,6 +24,7 @@ mod lemmas;
 mod linearizability;
 mod liveness;
 mod monitors;
+mod native;
 mod node_base;
 mod rules;
 mod search;
@@ -74,6 +75,7 @@ mod _engine {
         linearizability::versioned_kv::{InvalidCallError, StoreConflict, StoreHistory},
         liveness::{LivenessReport, ProcessSteps, accepts_only_by_prefixes},
         monitors::LinearizabilityMonitor,
+        native::NativeCore,
         rules::{Contradiction, Rules},
         search::{Report, Search, read_background_seconds, read_parallel_seconds},
         sessions::Accesses,

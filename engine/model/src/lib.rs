@@ -17,7 +17,8 @@
 //!
 //! `symbolic` is the alternative to 2 to 7: it applies the same rules to sets of states, which are decision
 //! diagrams. `monitor` checks the linearizability of the client operations that a model records. `compiled`
-//! answers queries for direct runs faster than Python.
+//! answers queries for direct runs faster than Python. `native` searches with machine code that Python has
+//! generated, and needs none of the other modules but `store`'s links to parents.
 //!
 //! Terms of all these modules:
 //!
@@ -39,6 +40,7 @@ pub mod expand;
 mod layout;
 pub mod liveness;
 pub mod monitor;
+pub mod native;
 mod patches;
 pub mod rules;
 pub mod search;

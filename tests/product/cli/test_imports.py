@@ -20,7 +20,7 @@ atexit.register(lambda: print(*sys.modules, file=sys.stderr))
 from dscheck.cli import main
 main()
 """
-HEAVY = ("numpy", "networkx", "z3", "pyarrow", "pandas")
+HEAVY = ("numpy", "networkx", "z3", "pyarrow", "pandas", "llvmlite")
 """Packages that take longer to import than a small check takes to run."""
 PICTURES = (
     "dscheck.common.html",

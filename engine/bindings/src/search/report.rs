@@ -10,10 +10,11 @@ use pyo3::prelude::*;
 pub type StepTuple = (i64, Vec<u32>, Vec<u32>);
 
 #[pyclass(frozen, get_all, module = "dscheck._engine")]
+#[derive(Default)]
 pub struct Report {
-    stop: &'static str,
+    stop: String,
     /// Its tree is that of the property, or else that of the step.
-    finding: Option<(&'static str, i64, Vec<u32>)>,
+    finding: Option<(String, i64, Vec<u32>)>,
     pub(super) trace: Vec<StepTuple>,
     states: u64,
     transitions: u64,
@@ -41,6 +42,50 @@ pub fn step_to_tuple(step: search::TraceStep) -> StepTuple {
     (step.tree.map_or(-1, i64::from), step.picks, step.values)
 }
 
+#[pymethods]
+impl Report {
+    #[new]
+    #[pyo3(signature = (*, stop, finding, trace, states, transitions, depth, frontier, pruned, ended, taken,
+                        reached, bytes, levels, stored, is_paused))]
+    #[allow(clippy::too_many_arguments)] // Python keyword arguments
+    fn from_fields(
+        stop: String,
+        finding: Option<(String, i64, Vec<u32>)>,
+        trace: Vec<StepTuple>,
+        states: u64,
+        transitions: u64,
+        depth: i64,
+        frontier: u64,
+        pruned: u64,
+        ended: u64,
+        taken: Vec<u64>,
+        reached: Vec<(u32, i64)>,
+        bytes: u64,
+        levels: Vec<u64>,
+        stored: Vec<u64>,
+        is_paused: bool,
+    ) -> Report {
+        Report {
+            stop,
+            finding,
+            trace,
+            states,
+            transitions,
+            depth,
+            frontier,
+            pruned,
+            ended,
+            taken,
+            reached,
+            bytes,
+            levels,
+            stored,
+            is_paused,
+            ..Report::default()
+        }
+    }
+}
+
 impl Report {
     pub fn new(
         report: search::Report,
@@ -53,9 +98,13 @@ impl Report {
         taken.resize(trees, 0);
         enabled.resize(trees, 0);
         Report {
-            stop: report.stop.name(),
+            stop: report.stop.name().into(),
             finding: report.finding.map(|result| {
-                (result.kind.name(), result.property.or(result.tree).map_or(-1, i64::from), result.picks)
+                (
+                    result.kind.name().into(),
+                    result.property.or(result.tree).map_or(-1, i64::from),
+                    result.picks,
+                )
             }),
             trace: report.trace.into_iter().map(step_to_tuple).collect(),
             states: report.states,

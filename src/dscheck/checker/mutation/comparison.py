@@ -14,6 +14,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
+from dscheck._engine import Search
 from dscheck.checker.mutation.distinguishing import distinguish
 from dscheck.checker.mutation.state_keys import StateKey, StateKeys, Step
 from dscheck.checker.notation.properties import evaluate_property
@@ -54,6 +55,7 @@ class Graph:
     def __init__(self, result: Result, original: Graph | None = None) -> None:
         """For a mutant's search, `original` is the graph of the original; for that graph itself, None."""
         assert result.graph is not None
+        assert isinstance(result.graph.search, Search), "`mutate` uses no machine code"
         self._result = result
         self._system, self._search = result.graph.system, result.graph.search
         self._state_keys: StateKeys = StateKeys(

@@ -44,6 +44,7 @@ The attribute `number` of a slot, view, group or observation is its id there, an
     python_functions.py what the functions of Python do with their arguments
     direct/             direct runs, for methods whose footprints are rarely reused
     compiler/           translates those methods, so that the engine can run them
+    native/             compiles a whole model to machine code
     reduction/          merges states by symmetry or by a @view
     audits/             checks that methods depend only on the state
     divergence.py       the error for a method whose runs differ although their reads were the same

@@ -13,6 +13,8 @@ In the order of a call of `explore`:
     attempts.py           repeats a search where that is needed
     ordered_search.py     the repetition that decides whether the order of keys matters
     exploration.py        runs one search with one engine
+    native_switch.py      decides when it starts again with machine code
+    native.py             that search
     symbolic/             the search on decision diagrams
     walks.py              takes a range of random walks instead
     walk_parts.py         divides the walks into such ranges

@@ -28,6 +28,7 @@ from dscheck.checker.rules.audits.repeated_orders import Scope, StoredStates
 from dscheck.checker.rules.audits.set_order import (
     StoredSearch,
     audit_set_order,
+    audit_setup,
     require_chosen_orders,
     sample_set_order,
 )
@@ -96,7 +97,7 @@ class Auditor:
             depth = len(report.stored) - 1 if report.stop == "depth" else None
             scope = StoredStates(sum(report.stored), search.state, expanded, depth, search)
             stored = StoredSearch(search, scope.size, expanded or 0, has_successors=not self._request.cluster)
-        mode = "strict" if self._request.strict and audit == "sample" else audit
+        mode = self._mode
         try:
             system.start_precision_audit(report.trace, report.states, self._budget, mode, scope)
             if self._request.walks is not None:  # no second search follows
@@ -134,6 +135,18 @@ class Auditor:
                 error.args = (f"{error}. The cause may be that {text}",)
             raise
         self.footprints, self.is_complete = footprints, not self._budget.is_expired
+
+    def run_after_machine_code(self, system: System, report: Report) -> None:
+        """Machine code has a miss wherever an audit could find something, which leaves only `setup`."""
+        with suppress(KeyboardInterrupt):  # the result of the search remains valid
+            if self._mode != "none" and report.stop in ("exhausted", "depth"):
+                with phases.auditing("the order of sets"):
+                    audit_setup(system, self._mode)
+            self.is_complete = True
+
+    @property
+    def _mode(self) -> str:
+        return "strict" if self._request.strict and self._request.audit == "sample" else self._request.audit
 
     def build_account(self, system: System, result: Result) -> Account:
         """Return all that the audits add to the account of a result, which need not have its verdict yet."""

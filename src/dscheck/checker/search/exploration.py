@@ -2,7 +2,8 @@
 
 1. Compile the model into a `System`.
 2. Search, and start again whenever the guess at the model's symmetry changes; see `Exploration._prepare`.
-   A long search pauses for random walks (auto_walks.py), and may start again with merged steps.
+   A long search pauses for random walks (auto_walks.py), and may start again with merged steps, or with
+   machine code (native.py).
 3. If nothing is violated, check the liveness properties, and test the model's @view.
 4. Audit the method runs.
 5. Build the `Result`.
@@ -10,6 +11,7 @@
 A limit or Ctrl-C may end any of the first four phases.
 """
 
+import gc
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -17,7 +19,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol
 
-from dscheck._engine import Report, Search
+from dscheck._engine import NotCompiled, Report, Search
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.notation.printing import capturing_prints
@@ -34,6 +36,7 @@ from dscheck.checker.search.diagnostics.fast_paths.evidence import SearchSoFar
 from dscheck.checker.search.diagnostics.profile import Counters, format_slowest, is_mostly_python
 from dscheck.checker.search.lint.unawaited import collecting_unawaited
 from dscheck.checker.search.long_calls import LongCalls
+from dscheck.checker.search.native_switch import NativeSwitch
 from dscheck.checker.search.reduction.merging import (
     RETRY_FACTOR,
     USUAL_FACTOR,
@@ -53,6 +56,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step
     from dscheck.checker.rules.audits.dict_order import Stage
     from dscheck.checker.rules.reduction.quotient import Quotient
+    from dscheck.checker.search.native import NativeSearch
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
     from dscheck.checker.search.worker_pool import WorkerPool
@@ -135,6 +139,11 @@ class Exploration:
         self._auto_walks = create_walks(self._engine_budget) if create_walks else None
         self._paused_report: Report | None = None
         """The report of the search, while it pauses for `_auto_walks`."""
+        self._switch = NativeSwitch(
+            request, is_plain=not (checkpoint or pool or max_states or unsplit is None)
+        )
+        self._native: NativeSearch | None = None
+        """The search with machine code, while it replaces `_search`. It has its own `_system`."""
         self._auditor = Auditor(
             request, budget, allowance or Allowance(), has_checkpoint=checkpoint is not None
         )
@@ -196,7 +205,9 @@ class Exploration:
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
                 is_violated = liveness is not None and liveness.finding is not None
                 states = self._search if self._keeps_states else None
-                if stop != "interrupted":  # it runs the model's code, which may be what hangs
+                if stop != "interrupted" and self._native and isinstance(report, Report):
+                    self._auditor.run_after_machine_code(self._system, report)
+                elif stop != "interrupted":  # it runs the model's code, which may be what hangs
                     self._auditor.run(self._system, report, states, is_violated=is_violated)
         except NeedsPrecision as error:
             if (diagnosis := current_diagnosis.get()) is not None:
@@ -280,14 +291,17 @@ class Exploration:
             self._reduction.restore(self._system, self._checkpoint.symmetry_classes)
 
     def _reset_system(self) -> None:
-        self._system = self._system_class(
+        self._system = self._create_system(self._unsplit)
+
+    def _create_system(self, unsplit: frozenset[str] | None) -> System:
+        return self._system_class(
             self._model,
             properties=self._request.properties,
             seed=self._request.seed,
             surroundings=self._surroundings,
             direct=self._request.direct,
             compile_mode=self._request.compile,
-            unsplit=self._unsplit,
+            unsplit=unsplit,
         )
 
     def _prepare(self) -> None:
@@ -383,13 +397,16 @@ class Exploration:
         next_walks = walks.plan_pause(0) if walks else None
         next_prefixes = FIRST_PREFIX_CHECK if self._refutable_formulas else None
         while True:
-            pauses = (threshold if can_pause else None, next_walks, next_prefixes, self._merge_after or None)
+            pauses = [threshold if can_pause else None, next_walks, next_prefixes, self._merge_after or None]
+            pauses.append(self._switch.plan_pause(self._system))
             report = self._search_breadth_first(
                 progress,
                 states=self._max_states or (None if can_pause else threshold),
                 pause_states=min((pause for pause in pauses if pause is not None), default=None),
                 pool=None if threshold else self._pool,  # a small search needs no cluster
             )
+            if self._switch.replaces_audit(self._system, report):
+                return self._try_machine_code(report, progress, None, None) or report
             if report.stop != "states":
                 return report
             stored = sum(report.stored)
@@ -401,14 +418,53 @@ class Exploration:
             is_at_threshold = threshold is not None and stored >= threshold
             if self._prefix_result is not None or not report.is_paused or is_at_threshold:
                 return report
+            factor = self._reduction.bound_future_factor(self._model)
             if walks is not None and next_walks is not None and stored >= next_walks:
-                self._paused_report = report
-                factor = self._reduction.bound_future_factor(self._model)
-                if self._merge_after and walks.violation is None:
-                    factor *= USUAL_FACTOR
-                if not walks.use_pause(self._system, report, factor):
-                    raise _OutOfReach
-                next_walks, self._paused_report = walks.plan_pause(stored), None
+                may_merge = self._merge_after and walks.violation is None
+                next_walks = self._pause_for_walks(walks, report, factor * (USUAL_FACTOR if may_merge else 1))
+            if self._switch.is_due(self._system, report, factor) and (
+                final := self._try_machine_code(report, progress, walks, next_walks)
+            ):
+                return final
+
+    def _pause_for_walks(self, walks: SideSearch, report: Report, reduction: int) -> int | None:
+        """Return the number of states at the next such pause."""
+        self._paused_report = report
+        if not walks.use_pause(self._system, report, reduction):
+            raise _OutOfReach
+        self._paused_report = None
+        return walks.plan_pause(sum(report.stored))
+
+    def _try_machine_code(
+        self,
+        paused: Report,
+        progress: Callable[[dict[str, int]], None] | None,
+        walks: SideSearch | None,
+        next_walks: int | None,
+    ) -> Report | None:
+        """Search again with machine code. Return None if the paused search must continue."""
+        from dscheck.checker.search.native import NativeSearch
+
+        request, system, calls = self._request, self._system, self._discarded_calls
+        self._paused_report = paused
+        native: NativeSearch | None
+        try:
+            native = NativeSearch(
+                self._create_system(None), self._workers, paused.stored[:-1], deadlock=bool(request.deadlock)
+            )
+            self._discarded_calls, self._paused_report = self._python_work.calls, None
+            self._system, self._native = native.system, native
+            while True:
+                seconds = self._engine_budget.seconds_left
+                report = native.breadth_first(request.depth, next_walks, seconds, request.memory, progress)
+                if not (walks and report.is_paused):
+                    return report
+                next_walks = self._pause_for_walks(walks, report, 1)
+        except NotCompiled as miss:
+            self._switch.obstacle, native = str(miss), None
+        self._system, self._native, self._discarded_calls, self._paused_report = system, None, calls, None
+        gc.collect()  # the paused search may need the memory
+        return None
 
     def _try_merging(self, report: Report) -> bool:
         """Replace the search by one with merged steps if that is due, and return whether it was."""
@@ -502,7 +558,8 @@ class Exploration:
             system=self._system,
             request=self._request,
             budget=self._budget,
-            search=self._search,
+            search=self._native or self._search,
+            machine_code_obstacle=self._switch.obstacle,
             keeps_states=self._keeps_states,
             reduction=self._reduction,
             quotient=self._quotient,

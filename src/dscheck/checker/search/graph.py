@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     import networkx as nx
 
     from dscheck._engine import Report, Search
+    from dscheck.checker.rules.native.states import NativeStates
     from dscheck.checker.rules.slot import State
     from dscheck.checker.rules.system import System
 
@@ -29,7 +30,9 @@ def format_caveat(graph: nx.MultiDiGraph[int]) -> str:
 class StateGraph:
     """The states that a breadth-first search has stored, and the transitions between them."""
 
-    def __init__(self, system: System, search: Search, report: Report, merged: Collection[int] = ()) -> None:
+    def __init__(
+        self, system: System, search: Search | NativeStates, report: Report, merged: Collection[int] = ()
+    ) -> None:
         """`merged` has the numbers of the stored states that the graph leaves out."""
         self.system, self.search = system, search
         self._states, self._merged = sum(report.stored) - len(merged), merged

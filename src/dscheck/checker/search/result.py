@@ -22,8 +22,9 @@ from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.errors import DscheckError
 from dscheck.common.notices import Notice
 from dscheck.common.outcome import to_plain_json
-from dscheck.common.report.tree import Block, Fact, Figure, Report, Section, Table
+from dscheck.common.report.tree import Block, Fact, Figure, Paragraph, Report, Section, Table
 from dscheck.common.stored import RESULT
+from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 from dscheck.common.version import version
 
@@ -103,6 +104,10 @@ class Result(SearchOutcome):
         if self.shows_profile:
             yield tabulate_costs(self.profile)
             yield from tabulate_fallbacks(self.profile)
+            if self.has_machine_code:
+                yield Paragraph("The search ran as machine code.")
+            elif self.machine_code_obstacle:
+                yield Paragraph(escape_unprintable(f"No machine code: {self.machine_code_obstacle}."))
             yield from tabulate_phases(self.phases, self.parallel_phases)
 
     def _draw_properties(self) -> str:
@@ -198,6 +203,7 @@ class Result(SearchOutcome):
         serial = phases.list_serial_seconds(self.phases, self.parallel_phases)
         return {
             "profile": [asdict(cost) for cost in self.profile],
+            "machine_code": {"is_used": self.has_machine_code, "obstacle": self.machine_code_obstacle},
             "lost_paths": [{**asdict(lost), "fast_path": lost.fast_path.value} for lost in self.lost_paths],
             "phases": [
                 {"phase": name, "cpu_seconds": round(spent, 3), "serial_seconds": round(serial[name], 3)}

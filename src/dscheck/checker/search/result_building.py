@@ -42,6 +42,7 @@ from dscheck.common.verdict import Verdict
 
 if TYPE_CHECKING:
     from dscheck._engine import Step
+    from dscheck.checker.rules.native.states import NativeStates
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.lint import stuck
     from dscheck.checker.search.symbolic.report import SymbolicReport
@@ -90,7 +91,8 @@ class FinishedSearch:
     system: System
     request: Request
     budget: Budget
-    search: Search | None
+    search: Search | NativeStates | None
+    machine_code_obstacle: str
     keeps_states: bool
     reduction: SymmetryReduction
     quotient: Quotient | None
@@ -164,6 +166,8 @@ class FinishedSearch:
             python_calls=self.python.calls,
             python_seconds=self.python.seconds,
             profile=self.python.costs,
+            has_machine_code=not isinstance(self.search, Search | None),
+            machine_code_obstacle=self.machine_code_obstacle,
             audited=self.auditor.footprints,
             audit_is_complete=self.auditor.is_complete,
             seconds=report.previous_seconds if isinstance(report, Report) else 0.0,

@@ -121,6 +121,10 @@ class SearchOutcome(ModelOutcome):
     """Time spent in Python: running the model's methods and encoding their values."""
     profile: tuple[MethodCost, ...] = field(default=(), compare=False)
     """That time by method, largest first."""
+    has_machine_code: bool = field(default=False, compare=False)
+    """Whether the whole model was compiled to machine code."""
+    machine_code_obstacle: str = field(default="", compare=False)
+    """Why it was not, if that would have paid."""
     audit_seconds: Mapping[str, float] = field(default_factory=dict, compare=False)
     """The CPU time of each audit after the search, by its subject."""
     phases: Mapping[str, float] = field(default_factory=dict, compare=False)

@@ -129,7 +129,7 @@ def audit_set_order(
         return
     _audit_search(system, report, stored, budget, mode, depth)
     require_chosen_orders(system)
-    _audit_setup(system, mode)
+    audit_setup(system, mode)
     if system.spec is not None:
         _audit_search(system.spec, report, None, budget, mode, depth)
 
@@ -153,7 +153,8 @@ def sample_set_order(
                     )
 
 
-def _audit_setup(system: System, mode: str) -> None:
+def audit_setup(system: System, mode: str) -> None:
+    """Note in `system.set_orders` where the initial states depend on the order of a set."""
     model, findings = system.model, system.set_orders
     with running_alone():
         if not SetUses(model, _list_stored(system)).may_show_order([type(model).setup], (), is_step=True):
@@ -612,6 +613,13 @@ def _list_decisive_reads(system: System, state: State, evaluations: Sequence[Eva
         ):
             reads[slots[slot].observation.number] = number_at(state, slot)
     return list(reads.items())
+
+
+def find_suspects(system: System) -> set[str]:
+    """Return the methods that `audit_set_order` would test in all states."""
+    with system.surroundings.preserve() if system.surroundings else nullcontext():
+        methods, suspects = _select_methods(system, None)
+    return suspects & methods.keys()
 
 
 def _select_methods(system: System, only: Container[str] | None) -> tuple[dict[str, list[int]], set[str]]:

@@ -13,8 +13,10 @@ from abc import ABCMeta
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from enum import Enum, EnumType
-from functools import _lru_cache_wrapper
-from types import GeneratorType, NoneType, UnionType
+from functools import _lru_cache_wrapper, cache
+from pathlib import Path
+from sysconfig import get_path
+from types import FunctionType, GeneratorType, NoneType, UnionType
 from typing import Any, Final
 
 from dscheck._engine import NotCompiled
@@ -32,6 +34,7 @@ from dscheck.checker.rules.compiler import handlers, substitutes
 from dscheck.checker.rules.compiler.code import NodeOp
 from dscheck.checker.rules.compiler.objects import NUMBERS_AND_TEXTS, is_plain_enum
 from dscheck.checker.rules.python_functions import find_behavior
+from dscheck.common.user_frames import is_dscheck
 
 BUILTINS: Final[dict[Any, str]] = {
     abs: "Abs",
@@ -181,9 +184,9 @@ def _find_magnitude(value: Any) -> Any:
     return abs(value)
 
 
-def _is_subclass(cls: type, classes: Any) -> bool:
+def is_subclass(cls: type, classes: Any) -> bool:
     if type(classes) in (tuple, UnionType):
-        return any(_is_subclass(cls, one) for one in getattr(classes, "__args__", classes))
+        return any(is_subclass(cls, one) for one in getattr(classes, "__args__", classes))
     if type(classes) not in _PLAIN_METACLASSES or "__class__" in {
         n for b in cls.__mro__[:-1] for n in vars(b)
     }:
@@ -212,7 +215,7 @@ KNOWN: Final[dict[str, Any]] = {
     "Range": range,
     "Operate": _operate,
     NodeOp.CALL_METHOD: _call_method,
-    "IsSubclass": _is_subclass,
+    "IsSubclass": is_subclass,
     "LacksAttribute": _lacks_attribute,
     "Address": Node.send,
     "Select": Model.in_flight,
@@ -229,7 +232,7 @@ _PURE_ON_ANY: Final = (
         Model.pairs,
         Model.in_flight,
         vars(Node)["peers"].fget,
-        _is_subclass,
+        is_subclass,
         _lacks_attribute,
         super,
         callable,
@@ -307,3 +310,17 @@ def _is_data(value: Any) -> bool:
         special = (name for base in cls.__mro__ if base not in Node.__mro__ for name in vars(base))
         return not any(name.startswith("__") and callable(getattr(cls, name, None)) for name in special)
     return (cls in NUMBERS_AND_TEXTS and value == value) or cls in (*_PLAIN_METACLASSES, UnionType)  # not NaN
+
+
+def is_translated(function: FunctionType) -> bool:
+    is_listed = function in TRANSLATED or function.__globals__.get("__name__") in TRANSLATED_MODULES
+    return is_listed or not _is_of_library(function.__code__.co_filename)
+
+
+@cache
+def _is_of_library(file: str) -> bool:
+    """Return whether a file is of dscheck or the standard library, whose globals nothing watches."""
+    parents = Path(file).resolve().parents
+    is_installed = any(Path(get_path(name)).resolve() in parents for name in ("purelib", "platlib"))
+    is_standard = Path(get_path("stdlib")).resolve() in parents and not is_installed
+    return is_dscheck(file) or is_standard or file.startswith("<frozen")

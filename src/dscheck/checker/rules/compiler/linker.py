@@ -13,11 +13,9 @@ import inspect
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableSequence, Sequence
 from enum import Enum
-from functools import _lru_cache_wrapper, cache, cached_property
+from functools import _lru_cache_wrapper, cached_property
 from itertools import zip_longest
 from operator import sub
-from pathlib import Path
-from sysconfig import get_path
 from types import (
     BuiltinFunctionType,
     ClassMethodDescriptorType,
@@ -49,7 +47,6 @@ from dscheck.checker.rules.profiler import Fallback
 from dscheck.checker.rules.purity import Purity
 from dscheck.checker.rules.slot import View
 from dscheck.common.errors import recording_raised
-from dscheck.common.user_frames import is_dscheck
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
@@ -166,7 +163,7 @@ class Linker:
                 return "Event"
             if function in functions.SUBSTITUTES:
                 return lower_function(functions.SUBSTITUTES[function], self._locations)
-            if _is_translated(function):
+            if functions.is_translated(function):
                 if inspect.isgeneratorfunction(function) and self._system.model.layout.processes:
                     return lower_generator_call(function, self._locations)
                 return lower_function(function, self._locations)
@@ -352,20 +349,3 @@ def _bind(member: Any, cls: type) -> tuple[str, Any] | None:
     if type(member) in (classmethod, staticmethod):
         return "constant", member.__get__(None, cls)
     return None if member is _ABSENT or hasattr(type(member), "__get__") else ("constant", member)
-
-
-def _is_translated(function: FunctionType) -> bool:
-    is_listed = (
-        function in functions.TRANSLATED
-        or function.__globals__.get("__name__") in functions.TRANSLATED_MODULES
-    )
-    return is_listed or not _is_of_library(function.__code__.co_filename)
-
-
-@cache
-def _is_of_library(file: str) -> bool:
-    """Return whether a file is of dscheck or the standard library, whose globals nothing watches."""
-    parents = Path(file).resolve().parents
-    is_installed = any(Path(get_path(name)).resolve() in parents for name in ("purelib", "platlib"))
-    is_standard = Path(get_path("stdlib")).resolve() in parents and not is_installed
-    return is_dscheck(file) or is_standard or file.startswith("<frozen")

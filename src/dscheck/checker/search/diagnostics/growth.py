@@ -15,7 +15,7 @@ from fractions import Fraction
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from dscheck._engine import Packed, list_children
+from dscheck._engine import Packed, Search, list_children
 from dscheck.checker.notation.classes import is_record
 from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.messages import Message
@@ -25,8 +25,8 @@ from dscheck.checker.rules.networks import Queue
 from dscheck.common.limits import Budget, Limits
 
 if TYPE_CHECKING:
-    from dscheck._engine import Search
     from dscheck.checker.notation.run import Place
+    from dscheck.checker.rules.native.states import NativeStates
     from dscheck.checker.rules.system import System
 
 
@@ -50,7 +50,7 @@ class _Sizes(NamedTuple):
 
 
 def find_growing(
-    system: System, search: Search, levels: Sequence[int], seconds_left: float | None = None
+    system: System, search: Search | NativeStates, levels: Sequence[int], seconds_left: float | None = None
 ) -> tuple[str, ...]:
     """Return the variables, or else the messages, that grow at least half as fast late as early.
 
@@ -60,8 +60,7 @@ def find_growing(
     early_depth, early_states = _find_early_levels(levels)
     if early_depth == 0:
         return ()
-    # For each state slot, the highest value code in an early state.
-    early_maxima = [max(numbers) for numbers in zip(*map(search.state, range(early_states)), strict=True)]
+    early_maxima = _list_highest_codes(search, early_states)
     parameters = [value for value in system.model.params.values() if type(value) is int]
     limit = max([_MAX_IGNORED_SIZE, *parameters])
     late_levels = len(levels) - 1 - early_depth
@@ -81,6 +80,13 @@ def find_growing(
         if names:
             return names
     return ()
+
+
+def _list_highest_codes(search: Search | NativeStates, count: int) -> list[int]:
+    """Return, for each state slot, the highest value code in the first states."""
+    if isinstance(search, Search):
+        return [max(numbers) for numbers in zip(*map(search.state, range(count)), strict=True)]
+    return search.list_highest_codes(count)
 
 
 def find_outgrown(system: System, original: System) -> tuple[str, ...]:

@@ -1,0 +1,1 @@
+"""Tests the search with machine code, with the edge cases and the generator of ../compiler/."""
