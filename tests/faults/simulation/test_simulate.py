@@ -643,7 +643,7 @@ def test_folder_is_verified_replayed_and_never_overwritten() -> None:
 @pytest.mark.parametrize(
     ("change", "text"),
     [
-        ({"schema": "dscheck.plan/2"}, "upgrade dscheck"),
+        ({"schema": "dscheck.plan/99"}, "upgrade dscheck"),
         ({"command": []}, "is damaged"),
         ({"command": ["./gone"]}, "-- COMMAND"),
         ({"plan": {"seed": 0, "steps": [{"time": 0, "node": "n9", "number": 0}]}}, "no node 'n9'"),
