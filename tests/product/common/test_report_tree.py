@@ -126,13 +126,11 @@ def test_the_page_of_a_model_that_holds_lists_its_properties() -> None:
 @pytest.mark.parametrize(
     ("command", "start"),
     [
-        ("stats", '{"name": "a", "format": "csv", "operations": 1,'),
         ("stats", '{"schema": "dscheck.statistics/1"'),
-        ("matrix", '[{"system": "a", "level": "b", "anomalies":'),
         ("matrix", '[{"schema": "dscheck.matrix/1"'),
     ],
 )
-def test_json_is_recognised_with_and_without_a_schema(command: str, start: str) -> None:
+def test_json_is_recognised_by_its_schema(command: str, start: str) -> None:
     file = Path("out.json")
     file.write_text(start, "utf-8")
     assert may_be_own_output(file, "json", command)
