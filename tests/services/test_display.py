@@ -499,12 +499,14 @@ def _is_waiting(engine, connection):
     return session is not None and bool(session.waits_for)
 
 
-def test_replay_compares_the_private_variables_of_a_service_that_lists_nothing_at_the_start():
+def test_replay_ignores_only_the_private_variables_of_a_service():
     class Empty(Model):
+        orders: int = var(0)
+
         def setup(self):
             [self.db] = self.make(Postgres, 1, "db")
 
     trace = Stepper(Empty).trace
-    changed = replace(trace, listings={}, start={**trace.start, trace.internal[0]: "other"})
+    changed = replace(trace, listings={}, start={**trace.start, trace.internal[0]: "other", "orders": "1"})
     [difference] = Retraced(System(Empty()), changed).differences
-    assert difference.startswith(f"at the start {trace.internal[0]} is")
+    assert difference.startswith("at the start orders is")
